@@ -14747,6 +14747,11 @@ func sizeResponse(m *orrerypb.Response) int {
 			n += 2 + protowire.SizeBytes(Size(v))
 		}
 	}
+	if len(m.PlainFailures) > 0 {
+		for _, v := range m.PlainFailures {
+			n += 2 + protowire.SizeBytes(len(v))
+		}
+	}
 	return n
 }
 
@@ -14756,6 +14761,11 @@ func putResponse(w field.Writer, m *orrerypb.Response) field.Writer {
 	}
 	if b := *unknownResponse.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if len(m.PlainFailures) > 0 {
+		for i := len(m.PlainFailures) - 1; i >= 0; i-- {
+			w = w.Text(4082, m.PlainFailures[i])
+		}
 	}
 	if len(m.Told) > 0 {
 		for i := len(m.Told) - 1; i >= 0; i-- {
@@ -15076,6 +15086,9 @@ func mergeResponse(m *orrerypb.Response, b []byte, depth int) bool {
 			v := new(orrerypb.Concern)
 			r.Require(MergeNested(v, r.Bytes(), depth-1))
 			m.Concerns = append(m.Concerns, v)
+		case 4082:
+			v := r.Text()
+			m.PlainFailures = append(m.PlainFailures, v)
 		case 1602:
 			if m.Rest == nil {
 				m.Rest = new(orrerypb.ListRest)
@@ -15359,6 +15372,9 @@ func cloneResponse(m *orrerypb.Response) *orrerypb.Response {
 		for i, v := range m.Told {
 			c.Told[i] = field.OrNew(Clone(v))
 		}
+	}
+	if len(m.PlainFailures) > 0 {
+		c.PlainFailures = append(c.PlainFailures, m.PlainFailures...)
 	}
 	if b := *unknownResponse.In(m); len(b) > 0 {
 		*unknownResponse.In(c) = append([]byte{}, b...)

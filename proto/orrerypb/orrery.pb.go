@@ -7651,12 +7651,15 @@ func (x *Acknowledgement) GetScopes() []string {
 
 // AttentionRequest lists why jobs need attention, as far as the state knows.
 type AttentionRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Consistent    bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
-	NowNs         int64                  `protobuf:"varint,2,opt,name=now_ns,json=nowNs,proto3" json:"now_ns,omitempty"`
-	Job           string                 `protobuf:"bytes,3,opt,name=job,proto3" json:"job,omitempty"`                                                                                  // only the jobs that run before or after this one, and itself; "": all
-	Slow          bool                   `protobuf:"varint,440,opt,name=slow,proto3" json:"slow,omitempty"`                                                                             // list the executions that were reported as slow instead
-	Slots         map[string]int64       `protobuf:"bytes,460,rep,name=slots,proto3" json:"slots,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // of the members, for Stuck.fills. Older releases ignore this
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Consistent bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
+	NowNs      int64                  `protobuf:"varint,2,opt,name=now_ns,json=nowNs,proto3" json:"now_ns,omitempty"`
+	Job        string                 `protobuf:"bytes,3,opt,name=job,proto3" json:"job,omitempty"`                                                                                  // only the jobs that run before or after this one, and itself; "": all
+	Slow       bool                   `protobuf:"varint,440,opt,name=slow,proto3" json:"slow,omitempty"`                                                                             // list the executions that were reported as slow instead
+	Slots      map[string]int64       `protobuf:"bytes,460,rep,name=slots,proto3" json:"slots,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // of the members, for Stuck.fills. Older releases ignore this
+	// Older releases ignore the following, and answer for all jobs.
+	Jobs          []string `protobuf:"bytes,510,rep,name=jobs,proto3" json:"jobs,omitempty"`                                // like job, for each of these that exists
+	PlainLimit    uint32   `protobuf:"varint,511,opt,name=plain_limit,json=plainLimit,proto3" json:"plain_limit,omitempty"` // of the jobs that have simply failed, only so many get a concern, the latest; 0: all
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7724,6 +7727,20 @@ func (x *AttentionRequest) GetSlots() map[string]int64 {
 		return x.Slots
 	}
 	return nil
+}
+
+func (x *AttentionRequest) GetJobs() []string {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+func (x *AttentionRequest) GetPlainLimit() uint32 {
+	if x != nil {
+		return x.PlainLimit
+	}
+	return 0
 }
 
 // Concern is one reason why a job needs attention.
@@ -23809,6 +23826,7 @@ type Response struct {
 	Objections      []*Objection           `protobuf:"bytes,130,rep,name=objections,proto3" json:"objections,omitempty"`                                     // trial
 	Dropped         []*DroppedWrite        `protobuf:"bytes,90,rep,name=dropped,proto3" json:"dropped,omitempty"`                                            // with status, on request: by job
 	Concerns        []*Concern             `protobuf:"bytes,91,rep,name=concerns,proto3" json:"concerns,omitempty"`                                          // attention, in no order; cut says that there are more
+	PlainFailures   []string               `protobuf:"bytes,510,rep,name=plain_failures,json=plainFailures,proto3" json:"plain_failures,omitempty"`          // attention: the names of the jobs that plain_limit has left out
 	Rest            *ListRest              `protobuf:"bytes,200,opt,name=rest,proto3" json:"rest,omitempty"`                                                 // a list with a part; absent: an older release has ignored the part
 	Schedules       []*ScheduleGroup       `protobuf:"bytes,201,rep,name=schedules,proto3" json:"schedules,omitempty"`                                       // by first name; none if cut
 	Quotas          []*Fill                `protobuf:"bytes,110,rep,name=quotas,proto3" json:"quotas,omitempty"`                                             // with status, on request: of the reader's scopes, by scope
@@ -24075,6 +24093,13 @@ func (x *Response) GetDropped() []*DroppedWrite {
 func (x *Response) GetConcerns() []*Concern {
 	if x != nil {
 		return x.Concerns
+	}
+	return nil
+}
+
+func (x *Response) GetPlainFailures() []string {
+	if x != nil {
+		return x.PlainFailures
 	}
 	return nil
 }
@@ -28398,7 +28423,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\buntil_ns\x18\x05 \x01(\x03R\auntilNs\x12\x14\n" +
 	"\x05scope\x18\x06 \x01(\tR\x05scope\x12\x19\n" +
 	"\alasting\x18\xc0\x02 \x01(\bR\alasting\x12\x17\n" +
-	"\x06scopes\x18\xc1\x02 \x03(\tR\x06scopes\"\xe9\x01\n" +
+	"\x06scopes\x18\xc1\x02 \x03(\tR\x06scopes\"\xa0\x02\n" +
 	"\x10AttentionRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -28406,7 +28431,10 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06now_ns\x18\x02 \x01(\x03R\x05nowNs\x12\x10\n" +
 	"\x03job\x18\x03 \x01(\tR\x03job\x12\x13\n" +
 	"\x04slow\x18\xb8\x03 \x01(\bR\x04slow\x12=\n" +
-	"\x05slots\x18\xcc\x03 \x03(\v2&.orrery.v1.AttentionRequest.SlotsEntryR\x05slots\x1a8\n" +
+	"\x05slots\x18\xcc\x03 \x03(\v2&.orrery.v1.AttentionRequest.SlotsEntryR\x05slots\x12\x13\n" +
+	"\x04jobs\x18\xfe\x03 \x03(\tR\x04jobs\x12 \n" +
+	"\vplain_limit\x18\xff\x03 \x01(\rR\n" +
+	"plainLimit\x1a8\n" +
 	"\n" +
 	"SlotsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -30076,7 +30104,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\x04R\x02id\"\xf3\x10\n" +
+	"\x02id\x18\x02 \x01(\x04R\x02id\"\x9b\x11\n" +
 	"\bResponse\x12)\n" +
 	"\x06answer\x18\x01 \x01(\v2\x11.orrery.v1.AnswerR\x06answer\x12&\n" +
 	"\x04jobs\x18\x02 \x03(\v2\x12.orrery.v1.JobViewR\x04jobs\x12:\n" +
@@ -30113,7 +30141,8 @@ const file_orrery_proto_rawDesc = "" +
 	"objections\x18\x82\x01 \x03(\v2\x14.orrery.v1.ObjectionR\n" +
 	"objections\x121\n" +
 	"\adropped\x18Z \x03(\v2\x17.orrery.v1.DroppedWriteR\adropped\x12.\n" +
-	"\bconcerns\x18[ \x03(\v2\x12.orrery.v1.ConcernR\bconcerns\x12(\n" +
+	"\bconcerns\x18[ \x03(\v2\x12.orrery.v1.ConcernR\bconcerns\x12&\n" +
+	"\x0eplain_failures\x18\xfe\x03 \x03(\tR\rplainFailures\x12(\n" +
 	"\x04rest\x18\xc8\x01 \x01(\v2\x13.orrery.v1.ListRestR\x04rest\x127\n" +
 	"\tschedules\x18\xc9\x01 \x03(\v2\x18.orrery.v1.ScheduleGroupR\tschedules\x12'\n" +
 	"\x06quotas\x18n \x03(\v2\x0f.orrery.v1.FillR\x06quotas\x12#\n" +

@@ -145,6 +145,7 @@ func (b backend) Standing() gateway.Standing {
 		s.Certificate = soon[0].String()
 	}
 	s.Health = b.currentHealth()
+	s.Memory = b.memoryShortage()
 	s.LogUnwritable = b.logUnwritable() != nil
 	return s
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/telemetry"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/pod/sweep"
@@ -50,6 +51,7 @@ type member struct {
 	name        string
 	incarnation uint64
 	vault       *vault.Vault // decrypts the secrets of jobs
+	memory      memoryGauge
 
 	observer  *observe.Observer
 	dir       *disk.Dir
@@ -262,6 +264,11 @@ func (m *member) openSources(context.Context) error {
 	})
 	m.onClose(func() error { m.sources.Stop(); return nil })
 	return nil
+}
+
+// memoryShortage returns the agent's use of memory if that is near its limit, and otherwise nil.
+func (m *member) memoryShortage() *api.MemoryUse {
+	return m.memory.shortage(time.Now(), host.OwnMemory, m.log)
 }
 
 // resources returns the member's resources, other than its slots.

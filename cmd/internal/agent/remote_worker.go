@@ -185,5 +185,6 @@ func (b workerBackend) Standing() gateway.Standing {
 	s.FlushOutput = b.outputs.flush
 	s.LinkWarning, s.LinkAtRisk = b.links.Warning()
 	s.Health = b.currentHealth()
+	s.Memory = b.memoryShortage()
 	return s
 }

@@ -105,10 +105,18 @@ type Health struct {
 
 	Comparison *Comparison `json:"comparison,omitempty" doc:"what this server has found by comparing its state with the others; absent if nothing needs attention"`
 
+	Memory *MemoryUse `json:"memory,omitempty" doc:"the agent's use of memory; absent unless it is near the limit of its container, service or machine"`
+
 	Unsent *UnsentOutput `json:"unsent_output,omitempty" doc:"this member's output that is not in the archive; absent if none waits and none was dropped in the last day"`
 
 	ArchiveAway      bool `json:"archive_away,omitempty" doc:"this server does not find the cluster's archive at its address; its log has the cause"`
 	OtherCredentials bool `json:"other_credentials,omitempty" doc:"this server uses other credentials for the archive than its AWS variables or files ask for"`
+}
+
+// MemoryUse is how much memory an agent has, and can have at most.
+type MemoryUse struct {
+	Used  int64 `json:"used_bytes" doc:"resident, without the jobs' processes"`
+	Limit int64 `json:"limit_bytes"`
 }
 
 // The values of [Health.Trouble].

@@ -3,7 +3,9 @@ package httpapi
 import (
 	"net/http"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -49,10 +51,19 @@ var attentionRoutes = []operation{{
 
 type attentionParams struct {
 	Job string `query:"job" doc:"only this job's reasons, and those that a repair of it cures"`
+
+	Of []string `query:"of" doc:"instead of job: only the reasons of this job, if it exists. Repeatable, up to 200 times"`
 }
 
 func listAttention(c *call, q attentionParams) error {
-	all, err := c.api.reporter.Attention(c.client(), q.Job)
+	if len(q.Of) == 0 {
+		all, err := c.api.reporter.Attention(c.client(), q.Job)
+		return c.replyList(all, len(all), err)
+	}
+	if q.Job != "" || len(q.Of) > status.MaxPage {
+		return orrery.Invalidf("of: expected at most %d jobs, and no parameter job", status.MaxPage)
+	}
+	all, err := c.api.reporter.AttentionOfPage(c.client(), q.Of)
 	return c.replyList(all, len(all), err)
 }
 
@@ -83,19 +94,28 @@ func dismissWork(c *call) error {
 
 // attentionOf returns why each of some jobs needs attention, by name.
 func (c *call) attentionOf(views []*orrerypb.JobView) (map[string][]api.Attention, error) {
-	only := ""
-	switch {
-	case len(views) == 0, c.attention != nil:
+	if len(views) == 0 || c.attention != nil {
 		return c.attention, nil
-	case len(views) == 1:
-		only = views[0].GetState().GetName()
 	}
-	all, err := c.api.reporter.Attention(c.client(), only)
+	names := make([]string, len(views))
+	for i, v := range views {
+		names[i] = v.GetState().GetName()
+	}
+	var all []api.Attention
+	var err error
+	switch {
+	case len(names) == 1:
+		all, err = c.api.reporter.Attention(c.client(), names[0])
+	case len(names) <= status.MaxPage:
+		all, err = c.api.reporter.AttentionOfPage(c.client(), names)
+	default:
+		all, err = c.api.reporter.Attention(c.client(), "")
+	}
 	byJob := map[string][]api.Attention{}
 	for _, a := range all {
 		byJob[a.Job] = append(byJob[a.Job], a)
 	}
-	if only == "" {
+	if len(names) > status.MaxPage {
 		c.attention = byJob
 	}
 	return byJob, err

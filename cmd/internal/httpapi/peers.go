@@ -83,8 +83,8 @@ func (p peers) Overview(c *gateway.Client, member string) (api.Overview, error) 
 	return readJSON[api.Overview](p, c, member, "/v1/overview")
 }
 
-func (p peers) Attention(c *gateway.Client, member, job string) ([]api.Attention, error) {
-	return readJSON[[]api.Attention](p, c, member, "/v1/attention?"+url.Values{"job": {job}}.Encode())
+func (p peers) Attention(c *gateway.Client, member, job string, page []string) ([]api.Attention, error) {
+	return readJSON[[]api.Attention](p, c, member, "/v1/attention?"+url.Values{"job": {job}, "of": page}.Encode())
 }
 
 // maxHealthBytes limits a member's health, which has some hundred bytes.

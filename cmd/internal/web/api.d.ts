@@ -928,6 +928,8 @@ export interface Health {
   clock_ahead?: string;
   /** what this server has found by comparing its state with the others; absent if nothing needs attention */
   comparison?: Comparison | null;
+  /** the agent's use of memory; absent unless it is near the limit of its container, service or machine */
+  memory?: MemoryUse | null;
   /** this member's output that is not in the archive; absent if none waits and none was dropped in the last day */
   unsent_output?: UnsentOutput | null;
   /** this server does not find the cluster's archive at its address; its log has the cause */
@@ -1247,6 +1249,12 @@ export interface MemberWhy {
   name: string;
   /** what prevents it from running the job, a phrase that follows the member's name; empty if nothing does */
   against: string;
+}
+
+export interface MemoryUse {
+  /** resident, without the jobs' processes */
+  used_bytes: number;
+  limit_bytes: number;
 }
 
 export interface MissedJob {

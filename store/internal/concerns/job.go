@@ -18,7 +18,7 @@ import (
 // checkTrouble adds the problems that are recorded for a job: undone work, a pause by pause_after, and a late
 // finish_by. For a disabled job only owed work is reported, which no later run makes up for.
 func (in *inspection) checkTrouble(uid uint64) {
-	if in.HidesJob(uid) {
+	if _, isLeftOut := slices.BinarySearch(in.leftOut, uid); isLeftOut || in.HidesJob(uid) {
 		return
 	}
 	j, first := load.Job(in.KV, uid), len(in.found)

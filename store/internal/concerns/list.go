@@ -1,6 +1,7 @@
 package concerns
 
 import (
+	"slices"
 	"time"
 
 	"github.com/tidwall/btree"
@@ -30,23 +31,24 @@ type inspection struct {
 	now       time.Time
 	perJob    int              // how many records of undone work, and how many pending approvals, are listed for one job
 	slots     map[string]int64 // how many each member has, as far as the request says
+	leftOut   []uint64         // the uids of the jobs whose plain failure gets no concern, ascending
 	found     []*orrerypb.Concern
 }
 
-// List sets r.Concerns to the concerns that the reader may see: of all jobs or, if the request names a job, of the jobs
-// upstream and downstream of it and of the job itself. r.Cut reports that the list was truncated. The error is NotFound
-// for an unknown job.
+// List sets r.Concerns to the concerns that the reader may see: of all jobs or, if the request names jobs, of those and
+// the jobs upstream and downstream of them. r.Cut reports that the list was truncated. The error is NotFound if req.Job
+// is unknown.
 //
 // The cost grows with the number of jobs that are in trouble, are disabled, have open executions or have ever failed.
 func List(q txn.Query, req *orrerypb.AttentionRequest, r *orrerypb.Response) error {
 	in, index := &inspection{Query: q, standings: owed.NewStandings(q), now: wire.Time(req.NowNs)}, &q.State.JobIndex
 	in.perJob = pick.If(req.Job == "", attention.FewUndone, attention.MaxUndone)
 	in.slots = req.Slots
-	related, err := relatedTo(q, req.Job)
+	related, err := chosenJobs(q, req)
 	if err != nil {
 		return err
 	}
-	// each inspects the jobs of a set: only the related jobs if the request names a job, and otherwise all.
+	// each inspects the jobs of a set: only the related jobs if the request names any, and otherwise all.
 	each := func(jobs *btree.Set[uint64], inspect func(uid uint64)) {
 		for _, uid := range related {
 			q.KV.Spend(kv.WorkOfVisit)
@@ -69,6 +71,9 @@ func List(q txn.Query, req *orrerypb.AttentionRequest, r *orrerypb.Response) err
 		r.Concerns = in.found
 		return nil
 	}
+	if related == nil && req.PlainLimit > 0 {
+		r.PlainFailures = in.leaveOutPlainFailures(int(req.PlainLimit))
+	}
 	each(&index.Troubled, in.checkTrouble)
 	each(&index.HasHeldBookings, in.checkHeldBookings)
 	if q.State.KV.Count(records.Edges.Prefix) > 0 {
@@ -87,15 +92,32 @@ func List(q txn.Query, req *orrerypb.AttentionRequest, r *orrerypb.Response) err
 	return nil
 }
 
-// relatedTo returns the uids of the named job, of the jobs that depend on it, and of the jobs that it runs after. It
-// returns nil for the name "".
-func relatedTo(q txn.Query, name string) ([]uint64, error) {
-	if name == "" {
+// chosenJobs returns the uids of the jobs that a request is about, or nil if it is about all.
+func chosenJobs(q txn.Query, req *orrerypb.AttentionRequest) ([]uint64, error) {
+	if req.Job != "" {
+		uid, ok := q.VisibleUID(req.Job)
+		if !ok {
+			return nil, answers.NoJob(req.Job)
+		}
+		return relatedTo(q, req.Job, uid), nil
+	}
+	if len(req.Jobs) == 0 {
 		return nil, nil
 	}
-	uid, ok := q.VisibleUID(name)
-	if !ok {
-		return nil, answers.NoJob(name)
+	all := []uint64{}
+	for _, name := range req.Jobs {
+		if uid, ok := q.VisibleUID(name); ok {
+			all = append(all, relatedTo(q, name, uid)...)
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all), nil
+}
+
+// relatedTo returns the uids of a job, of the jobs that depend on it, and of the jobs that it runs after.
+func relatedTo(q txn.Query, name string, uid uint64) []uint64 {
+	if q.State.KV.Count(records.Edges.Prefix) == 0 {
+		return []uint64{uid}
 	}
 	nameOf := func(uid uint64) string { return (&lazy.Job{Query: q, UID: uid}).Name() }
 	all := load.Descendants(q.KV, uid, load.EdgeAny, nameOf)
@@ -103,7 +125,7 @@ func relatedTo(q txn.Query, name string) ([]uint64, error) {
 	for _, before := range forecast.Upstream(q, def)[1:] {
 		all = append(all, before.Record.Uid)
 	}
-	return all, nil
+	return all
 }
 
 // New returns a concern of the given kind about a job, for a problem that still exists at now. Only the fields that all

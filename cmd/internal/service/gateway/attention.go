@@ -12,27 +12,34 @@ import (
 // Concerns returns what the state knows about jobs that need attention: about all, or about one and those before and
 // after it. cut reports that there are more. A server of an older release only tells which jobs have failed.
 func (c *Client) Concerns(job string, now time.Time) (all []*orrerypb.Concern, cut bool, err error) {
-	request := &orrerypb.AttentionRequest{Job: job, NowNs: wire.Nanos(now), Slots: map[string]int64{}}
+	response, err := c.Inspect(&orrerypb.AttentionRequest{Job: job, NowNs: wire.Nanos(now)})
+	return response.GetConcerns(), response.GetCut(), err
+}
+
+// Inspect is [Client.Concerns] for any request. It fills in the members' slots.
+func (c *Client) Inspect(request *orrerypb.AttentionRequest) (*orrerypb.Response, error) {
+	request.Slots = map[string]int64{}
 	for _, m := range c.gateway.member.Members() {
 		request.Slots[m.Name] = int64(m.Slots)
 	}
 	response, err := c.read(&orrerypb.Request{Body: &orrerypb.Request_Attention{Attention: request}})
 	if !isUnknownKind(err) {
-		return response.GetConcerns(), response.GetCut(), err
+		return response, err
 	}
 	failed, total, err := c.FirstJobs(PageSize, &orrerypb.ListJobsRequest{
 		Status:   "failed",
 		Disabled: OnlyEnabled,
-		Query:    job,
+		Query:    request.Job,
 	})
+	response = &orrerypb.Response{Cut: total > len(failed)}
 	for _, v := range failed {
 		j := v.GetState()
 		concern := store.ConcernOf(j, attention.Failed, wire.Time(j.GetLastErrorNs()))
 		concern.SinceNs = concern.AtNs
 		concern.Execution = j.GetLastFailure()
-		all = append(all, concern)
+		response.Concerns = append(response.Concerns, concern)
 	}
-	return all, total > len(failed), err
+	return response, err
 }
 
 // Acknowledge replaces the acknowledgement of a job, or withdraws it if it has no kinds.

@@ -58,6 +58,9 @@ type Standing struct {
 	// Unsent is the member's output that is not in the archive. nil: none waits, and none was dropped lately.
 	Unsent *api.UnsentOutput
 
+	// Memory is the agent's use of memory. nil: it is not near its limit.
+	Memory *api.MemoryUse
+
 	// FlushOutput has the member begin to send that output, and that of running attempts. It may be nil.
 	FlushOutput func()
 

@@ -48,14 +48,32 @@ type concern struct {
 	sighted      bool                      // its start is when a leader first saw it
 }
 
+// focus says which jobs a survey is about. The zero value is all jobs, in full detail.
+type focus struct {
+	job  string   // only this job, and those before and after it
+	page []string // likewise, for each of these
+
+	// plainLimit is how many of the jobs that have simply failed get a concern; the others are only counted. 0: all.
+	plainLimit uint32
+}
+
+func (f focus) isWhole() bool { return f.job == "" && f.page == nil }
+
+// has reports whether a job is among the wanted ones.
+func (f focus) has(job string) bool {
+	return f.isWhole() || job == f.job || slices.Contains(f.page, job)
+}
+
 // survey is what needs attention at one time.
 type survey struct {
 	c        *gateway.Client
+	focus    focus
 	now      time.Time
 	zone     string // of the cluster
 	cluster  explain.Cluster
 	concerns []*concern // most urgent first
 	cut      bool       // there are more
+	plain    int        // how many more jobs have failed, and have no concern; see [focus]
 	memory   memory
 	members  []api.Member      // all, including those that gossip has forgotten
 	causes   map[string]*cause // that concerns are below, by id
@@ -65,15 +83,28 @@ type survey struct {
 // Attention returns why jobs need attention, most urgent first, including what has been acknowledged. With a job, it
 // returns only its reasons and those that it is the cure for; the error is NotFound if there is no such job.
 func (r *Reporter) Attention(c *gateway.Client, job string) ([]api.Attention, error) {
+	return r.attention(c, focus{job: job})
+}
+
+// AttentionOfPage is [Reporter.Attention] for at least one and at most [MaxPage] jobs, at a cost that depends only on
+// them and their chains. Unknown names are ignored. A leader of an older release answers for all jobs.
+func (r *Reporter) AttentionOfPage(c *gateway.Client, jobs []string) ([]api.Attention, error) {
+	return r.attention(c, focus{page: jobs})
+}
+
+// MaxPage is how many jobs [Reporter.AttentionOfPage] takes. Their names must fit into a URL.
+const MaxPage = 200
+
+func (r *Reporter) attention(c *gateway.Client, f focus) ([]api.Attention, error) {
 	if leader := r.leaderFor(c); leader != "" {
-		if all, err := r.peers.Attention(c, leader, job); err == nil {
+		if all, err := r.peers.Attention(c, leader, f.job, f.page); err == nil {
 			return all, nil
 		}
 	}
-	s, err := r.survey(c, job)
+	s, err := r.survey(c, f)
 	all := []api.Attention{}
 	for _, k := range s.concerns {
-		if job == "" || k.Job == job || (k.Culprit == job && k.Broken != 0) {
+		if f.has(k.Job) || (k.Culprit == f.job && k.Broken != 0) {
 			all = append(all, s.describe(k, len(all) < maxDescribed))
 		}
 	}
@@ -104,10 +135,12 @@ func (r *Reporter) Acknowledge(c *gateway.Client, job string, request api.Acknow
 	return r.Attention(c, job)
 }
 
-// survey finds what needs attention, among all jobs or around one.
-func (r *Reporter) survey(c *gateway.Client, job string) (s survey, err error) {
-	s = survey{c: c, now: time.Now()}
-	found, cut, err := c.Concerns(job, s.now)
+// survey finds what needs attention, among all jobs or around some.
+func (r *Reporter) survey(c *gateway.Client, f focus) (s survey, err error) {
+	s = survey{c: c, focus: f, now: time.Now()}
+	found, err := c.Inspect(&orrerypb.AttentionRequest{
+		Job: f.job, Jobs: f.page, PlainLimit: f.plainLimit, NowNs: wire.Nanos(s.now),
+	})
 	if err != nil {
 		return s, err
 	}
@@ -132,7 +165,7 @@ func (r *Reporter) survey(c *gateway.Client, job string) (s survey, err error) {
 		})
 	}
 	checked := 0
-	for _, one := range found {
+	for _, one := range found.Concerns {
 		next := &concern{Concern: one, open: one.Kind == attention.Waiting, noMember: one.Kind == attention.Unplaced}
 		if one.Kind == attention.Waiting || one.Kind == attention.Unplaced {
 			checked++
@@ -145,17 +178,18 @@ func (r *Reporter) survey(c *gateway.Client, job string) (s survey, err error) {
 		}
 		s.concerns = append(s.concerns, next)
 	}
-	s.addUnplaceable(r, job)
-	s.addPods(r, job)
+	s.addUnplaceable(r)
+	s.addPods(r, f.job)
 	standing := r.member.Standing()
-	s.addTriggers(standing, job)
+	s.addTriggers(standing)
 	if r.knowsLittle() {
-		s.addRecordedTriggers(job)
+		s.addRecordedTriggers()
 	}
-	s.cut = cut
+	s.cut = found.Cut
 	if standing.Undelivered != nil {
-		s.addUndelivered(standing.Undelivered(), job)
+		s.addUndelivered(standing.Undelivered())
 	}
+	s.countPlain(found.PlainFailures)
 	for _, k := range s.concerns {
 		if k.SinceNs == 0 {
 			k.sighted = true
@@ -164,8 +198,29 @@ func (r *Reporter) survey(c *gateway.Client, job string) (s survey, err error) {
 	}
 	s.traceCauses()
 	s.arrange()
-	s.keepCauses(job == "" && c.Sees(orrery.AllScopes))
+	s.keepCauses(f.isWhole() && c.Sees(orrery.AllScopes))
 	return s, nil
+}
+
+// countPlain counts the failed jobs that the state has only named. One that also has another problem gets a bare
+// concern instead, so that it counts once, under its most urgent kind. That concern is too old to be listed.
+func (s *survey) countPlain(names []string) {
+	if len(names) == 0 {
+		return
+	}
+	hasOther := map[string]bool{}
+	for _, k := range s.concerns {
+		hasOther[k.Job] = true
+	}
+	for _, name := range names {
+		if !hasOther[name] {
+			s.plain++
+			continue
+		}
+		s.concerns = append(s.concerns, &concern{Concern: &orrerypb.Concern{
+			Job: name, Kind: attention.Failed, SinceNs: 1, Undone: &orrerypb.Undone{Reason: string(orrery.ReasonExit)},
+		}})
+	}
 }
 
 // confirm checks a wait, or a due time without a member, against today's members, and corrects its kind. It returns
@@ -214,9 +269,9 @@ func (s *survey) confirm(k *concern) bool {
 	return !wait.InLine() || s.now.Sub(wire.Time(k.SinceNs)) > attention.LongInLine
 }
 
-// watched returns a job if it is enabled, the caller sees it, and it is the only one wanted, if there is such a one.
-func (s *survey) watched(name, only string) *orrerypb.JobView {
-	if only != "" && name != only {
+// watched returns a job if it is enabled, the caller sees it, and the survey is about it.
+func (s *survey) watched(name string) *orrerypb.JobView {
+	if !s.focus.has(name) {
 		return nil
 	}
 	view, err := s.c.PeekJob(name)
@@ -227,12 +282,12 @@ func (s *survey) watched(name, only string) *orrerypb.JobView {
 }
 
 // addUnplaceable adds the jobs that will find no member at their next due time, unless they have already found none.
-func (s *survey) addUnplaceable(r *Reporter, only string) {
-	names, known := []string{only}, map[string]bool{}
-	if only == "" {
+func (s *survey) addUnplaceable(r *Reporter) {
+	names, known := []string{s.focus.job}, map[string]bool{}
+	if s.focus.job == "" {
 		names = nil
 		for _, j := range r.suspects(s.c, briefScanWait) {
-			if j.noMember && len(names) < maxChecked && s.c.Sees(j.job.Scope()) {
+			if j.noMember && s.focus.has(j.job.Name) && len(names) < maxChecked && s.c.Sees(j.job.Scope()) {
 				names = append(names, j.job.Name)
 			}
 		}
@@ -241,7 +296,7 @@ func (s *survey) addUnplaceable(r *Reporter, only string) {
 		known[k.Job] = known[k.Job] || k.Kind == attention.Unplaced
 	}
 	for _, name := range names {
-		if view := s.watched(name, only); view != nil && !known[name] {
+		if view := s.watched(name); view != nil && !known[name] {
 			if why := lacksMember(s.cluster, view.GetState(), gateway.DefinitionOf(view)); why != "" {
 				s.concerns = append(s.concerns, &concern{
 					Concern: store.ConcernOf(view.GetState(), attention.Unplaced, s.now),
@@ -262,7 +317,7 @@ func lacksMember(cluster explain.Cluster, state *orrerypb.JobState, job orrery.J
 }
 
 // addTriggers adds the first problem of each job's triggers.
-func (s *survey) addTriggers(standing gateway.Standing, only string) {
+func (s *survey) addTriggers(standing gateway.Standing) {
 	problems := map[string]string{}
 	for _, m := range slices.Backward(s.cluster.Members) {
 		for job, problem := range standing.Reports[m.Member].WatchProblems {
@@ -273,8 +328,9 @@ func (s *survey) addTriggers(standing gateway.Standing, only string) {
 		problems[job] = ""
 	}
 	names := slices.Sorted(maps.Keys(problems))
+	names = slices.DeleteFunc(names, func(name string) bool { return !s.focus.has(name) })
 	for _, name := range names[:min(len(names), maxChecked)] {
-		view, why := s.watched(name, only), problems[name]
+		view, why := s.watched(name), problems[name]
 		if view == nil {
 			continue
 		}
@@ -294,7 +350,7 @@ func (s *survey) addTriggers(standing gateway.Standing, only string) {
 }
 
 // addRecordedTriggers adds the broken triggers that the former leader knew, and that no member has reported again yet.
-func (s *survey) addRecordedTriggers(only string) {
+func (s *survey) addRecordedTriggers() {
 	reported := map[string]bool{}
 	for _, k := range s.concerns {
 		if k.Kind == attention.Trigger && k.RefusedCalls == 0 {
@@ -305,7 +361,7 @@ func (s *survey) addRecordedTriggers(only string) {
 		if seen.Job == "" || reported[seen.Job] {
 			continue
 		}
-		view := s.watched(seen.Job, only)
+		view := s.watched(seen.Job)
 		if view == nil || len(gateway.DefinitionOf(view).Triggers) == 0 {
 			continue
 		}
@@ -318,14 +374,14 @@ func (s *survey) addRecordedTriggers(only string) {
 
 // addUndelivered adds one concern for each job, which names all of its failing receivers. An edit of a job may
 // have cured its own webhook.
-func (s *survey) addUndelivered(all []gateway.Undelivered, only string) {
-	all = slices.DeleteFunc(all, func(u gateway.Undelivered) bool { return only != "" && u.Job != only })
+func (s *survey) addUndelivered(all []gateway.Undelivered) {
+	all = slices.DeleteFunc(all, func(u gateway.Undelivered) bool { return !s.focus.has(u.Job) })
 	slices.SortFunc(all, func(a, b gateway.Undelivered) int {
 		return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.Job, b.Job), cmp.Compare(a.Receiver, b.Receiver))
 	})
 	ofJob := map[string]*concern{}
 	for _, u := range all[:min(len(all), maxChecked)] {
-		view, own := s.watched(u.Job, only), u.Receiver == ""
+		view, own := s.watched(u.Job), u.Receiver == ""
 		record := view.GetRecord()
 		if view == nil || wire.Nanos(u.Made) < record.GetCreatedNs() ||
 			(own && wire.Nanos(u.Made) < record.GetUpdatedNs()) {

@@ -34,6 +34,7 @@ type cluster struct {
 	status   map[string]int // of the members; absent: gossip has forgotten it
 	broken   map[string]string
 	failing  []gateway.Undelivered
+	memory   *api.MemoryUse // of a
 	listing  time.Duration
 	elected  time.Time
 	reporter *status.Reporter
@@ -78,7 +79,9 @@ func (c *cluster) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Respo
 func (c *cluster) Standing() gateway.Standing {
 	reports := map[string]actors.MemberReported{"a": {WatchProblems: c.broken}}
 	undelivered := func() []gateway.Undelivered { return slices.Clone(c.failing) }
-	return gateway.Standing{Leader: "a", Since: c.elected, CaughtUp: true, Reports: reports, Undelivered: undelivered}
+	return gateway.Standing{
+		Leader: "a", Since: c.elected, CaughtUp: true, Reports: reports, Undelivered: undelivered, Memory: c.memory,
+	}
 }
 
 func (c *cluster) Members() (all []api.Member) {

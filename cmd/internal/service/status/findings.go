@@ -60,6 +60,7 @@ var (
 	nonVoter      = declare(topic{name: "non-voter"})
 	laggingServer = declare(topic{name: "behind"})
 	brokenLink    = declare(topic{name: "links"})
+	shortOfMemory = declare(topic{name: "memory"})
 	wrongClock    = declare(topic{name: "clock"})
 	wrongClocks   = declare(topic{name: "clocks"})
 

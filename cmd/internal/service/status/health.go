@@ -23,6 +23,7 @@ func (r *Reporter) Health() api.Health {
 		PodsError:        podsErrorOf(r.member),
 		Comparison:       standing.Comparison,
 		Unsent:           standing.Unsent,
+		Memory:           standing.Memory,
 		ArchiveAway:      standing.ArchiveError != "",
 		OtherCredentials: standing.OtherCredentials,
 	}

@@ -87,6 +87,7 @@ func (r *Reporter) addMembers(
 		}
 	}
 	checkClocks(s, members, silent, health)
+	checkMemory(s, members, health)
 	checkLags(s, servers, lags)
 	checkStates(s, members, health)
 	checkOutput(s, members, health)
@@ -139,6 +140,23 @@ func checkClocks(s *api.Status, members []api.Member, silent []bool, health []ap
 	if off > 0 && 2*off >= all {
 		wrongClocks.report(s, subject{},
 			"%d of %d clocks are wrong, so no majority confirms the cluster time", off, all)
+	}
+}
+
+// checkMemory reports the members whose agents near their memory limit.
+func checkMemory(s *api.Status, members []api.Member, health []api.Health) {
+	for i, m := range members {
+		use := health[i].Memory
+		if use == nil {
+			continue
+		}
+		advice := "give it more memory"
+		if m.Server {
+			advice += ", or lower the cluster's history_max_bytes"
+		}
+		shortOfMemory.report(s, subject{name: m.Name},
+			"the agent on %s uses %d of the %d MiB of memory that it can have, and is killed if it needs more: %s",
+			m.Name, use.Used>>20, use.Limit>>20, advice)
 	}
 }
 

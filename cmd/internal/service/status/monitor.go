@@ -85,7 +85,7 @@ func (r *Reporter) checkOnce(c *gateway.Client, alerts Alerts) error {
 	linksKnown := r.brokenLinks.Load() != nil
 	var v survey
 	s := r.collect(c, nil, func(c *gateway.Client, s *api.Status) (err error) {
-		v, err = r.survey(c, "")
+		v, err = r.survey(c, focus{})
 		v.addTotals(s)
 		v.addProblems(s)
 		return err

@@ -54,7 +54,7 @@ type Peers interface {
 	// no such report.
 	Status(c *gateway.Client, member string) (api.Status, error)
 	Overview(c *gateway.Client, member string) (api.Overview, error)
-	Attention(c *gateway.Client, member, job string) ([]api.Attention, error)
+	Attention(c *gateway.Client, member, job string, page []string) ([]api.Attention, error)
 
 	// Liveness returns a member's [Reporter.Liveness]. The error is [ErrExpired] if its certificate is refused
 	// for its age.

@@ -22,7 +22,11 @@ const maxOfOneJob = 3
 // them, with their latest runs.
 func (r *Reporter) addAttention(forOverview bool) check {
 	return func(c *gateway.Client, s *api.Status) (err error) {
-		v, err := r.survey(c, "")
+		var f focus
+		if forOverview {
+			f.plainLimit = maxOverviewItems
+		}
+		v, err := r.survey(c, f)
 		if err != nil {
 			return err
 		}
@@ -188,8 +192,12 @@ func (s *survey) addTotals(to *api.Status) {
 			to.AllUnplaced++
 		}
 	}
-	to.AllFailed = len(failing)
-	to.AllAttention = len(open)
+	if s.plain > 0 {
+		to.AttentionKinds[attention.Failed] += s.plain
+	}
+	to.AllEntries += s.plain
+	to.AllFailed = len(failing) + s.plain
+	to.AllAttention = len(open) + s.plain
 	to.AllAcknowledged = len(acknowledged)
 }
 
@@ -214,7 +222,11 @@ func (s *survey) addProblems(to *api.Status) {
 				to.AttentionProblem(api.KindJob, "%s", s.sentence(a))
 			}
 		}
-		if more := len(all[kind]) - len(said); more > 0 {
+		more := len(all[kind]) - len(said)
+		if kind == attention.Failed {
+			more += s.plain
+		}
+		if more > 0 {
 			to.AttentionProblem(api.KindJob, "%d %s: see orrery job list --status attention", more, wordings[kind].more)
 		}
 	}
@@ -258,7 +270,7 @@ func (r *Reporter) MeasureAttention(
 	if r.member.Leader() != r.self {
 		return
 	}
-	s, err := r.survey(c, "")
+	s, err := r.survey(c, focus{})
 	if err != nil {
 		return
 	}

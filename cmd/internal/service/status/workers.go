@@ -29,6 +29,7 @@ var troubles = []struct {
 	{cannotWrite, "remote workers that cannot write to their disk: %s; their logs have the cause"},
 	{cannotStart, "remote workers that cannot start jobs: %s; their logs have the cause"},
 	{func(h api.Health) bool { return h.ClockAhead != 0 }, "remote workers whose clock is wrong: %s; synchronize it"},
+	{func(h api.Health) bool { return h.Memory != nil }, "remote workers that are near their memory limit: %s; raise it"},
 	{
 		func(h api.Health) bool { return h.LinkAtRisk },
 		"remote workers that may be unable to connect again: %s; orrery health there has the cause",
