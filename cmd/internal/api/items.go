@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"unicode/utf8"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/gate"
@@ -166,13 +167,20 @@ func ListItems(rows []*orrerypb.ItemRow) string {
 // ItemFlag returns the flag that chooses a row of an execution in a shell: by its text if that is short, plain and
 // unique, or else by its index.
 func ItemFlag(r *orrerypb.ExecutionRecord, row *orrerypb.ItemRow) string {
-	if !r.GetByIndex() && isPlainWord.MatchString(row.GetText()) {
+	if !r.GetByIndex() && isPlainWord(row.GetText()) {
 		return "--item " + row.GetText()
 	}
 	return "--item '" + items.IndexName(row.GetIndex()) + "'"
 }
 
-var isPlainWord = regexp.MustCompile(`^[\pL\pN/][\pL\pN_.@/:-]{0,59}$`)
+// maxPlainWord is the length of a short text, in characters. As a count in plainWord, it would cost every process 2 MB.
+const maxPlainWord = 60
+
+var plainWord = regexp.MustCompile(`^[\pL\pN/][\pL\pN_.@/:-]*$`)
+
+func isPlainWord(text string) bool {
+	return utf8.RuneCountInString(text) <= maxPlainWord && plainWord.MatchString(text)
+}
 
 // ItemChoice is the request to cancel some items of an execution.
 type ItemChoice struct {
