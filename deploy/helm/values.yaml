@@ -36,8 +36,10 @@ persistence:
   size: 5Gi
   storageClass: "" # the cluster's default
 
+# Unless you request memory here, a server requests 1Gi, which a full history needs. Other pods request 256Mi, and so
+# does a server with a memory limit. Add what your jobs need.
 resources:
-  requests: {cpu: 250m, memory: 256Mi} # add what your jobs need
+  requests: {cpu: 250m}
 
 ingress:
   host: "" # no ingress without one

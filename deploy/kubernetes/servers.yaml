@@ -53,7 +53,7 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 3
           resources:
-            requests: {cpu: 250m, memory: 256Mi} # add what your jobs need
+            requests: {cpu: 250m, memory: 1Gi} # enough for a full history; add what your jobs need
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -1,4 +1,5 @@
-{{/* What the members and the uninstall hook have in common. Both templates take the values. */}}
+{{/* What the members and the uninstall hook have in common. Both templates take the values, and the second one
+also isServer. */}}
 {{- define "orrery.podSettings" }}
 {{- range $field, $value := pick . "imagePullSecrets" "nodeSelector" "tolerations" "affinity" }}
 {{- if $value }}
@@ -16,7 +17,12 @@ securityContext:
 {{- define "orrery.containerSettings" }}
 image: {{ print .image.repository ":" .image.tag | quote }}
 imagePullPolicy: {{ .image.pullPolicy }}
-resources: {{ toJson .resources }}
+{{- $resources := deepCopy (.resources | default dict) }}
+{{- if $resources.requests }}
+{{- $isLarge := and .isServer (not ($resources.limits | default dict).memory) }}
+{{- $_ := merge $resources.requests (dict "memory" (empty $isLarge | ternary "256Mi" "1Gi")) }}
+{{- end }}
+resources: {{ toJson $resources }}
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true

@@ -49,7 +49,7 @@ spec:
             matchLabels: {app.kubernetes.io/name: {{ $name }}}
       containers:
         - name: orrery
-          {{- include "orrery.containerSettings" . | trim | nindent 10 }}
+          {{- include "orrery.containerSettings" (merge (dict "isServer" $server) .) | trim | nindent 10 }}
           env:
             {{- with $podNamespace }}
             - {name: ORRERY_KUBERNETES_NAMESPACE, value: {{ quote . }}}
