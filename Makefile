@@ -113,7 +113,7 @@ zoneinfo: ## update zoneinfo.zip from Debian's tzdata; the tests show which due 
 	go run ./cmd/internal/machine/zones/pack out/zones/compiled internal/schedule/zoneinfo.zip
 
 .PHONY: readme
-readme: ## update the sample run in README.md and docs/simulator.md
+readme: ## update the sample run in README.md and docs/integrate/simulator.md
 	SIM="$(SIM)" .ci/readme
 
 .PHONY: pictures
@@ -147,7 +147,7 @@ sim-faults: ## simulate the faults set with seeds 1 to 20
 	$(SIM) run scenarios/ --set faults --seeds 1..20
 
 .PHONY: sim-budgets
-sim-budgets: ## simulate each fault of docs/faults.md with seeds 1 to 50
+sim-budgets: ## simulate each fault of docs/reference/faults.md with seeds 1 to 50
 	$(SIM) run scenarios/budgets --seeds 1..50
 
 .PHONY: sim-sandbox

@@ -196,10 +196,10 @@ func TestEveryFaultHasABudget_golden(t *testing.T) {
 	}
 }
 
-// TestDocOfBudgets_golden compares the tables of docs/faults.md with the budgets; -update rewrites them. The table of a
+// TestDocOfBudgets_golden compares the tables of docs/reference/faults.md with the budgets; -update rewrites them. The table of a
 // role follows its marker, and has the scenarios whose names begin with that role.
 func TestDocOfBudgets_golden(t *testing.T) {
-	const path = "../docs/faults.md"
+	const path = "../docs/reference/faults.md"
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -208,7 +208,7 @@ func TestDocOfBudgets_golden(t *testing.T) {
 	for _, b := range budgets(t) {
 		role, _, _ := strings.Cut(b.name, "-")
 		rows[role] = append(rows[role],
-			fmt.Sprintf("| [%s](../scenarios/budgets/%s.scenario) | %g s | %g s | %g s | %d |\n",
+			fmt.Sprintf("| [%s](../../scenarios/budgets/%s.scenario) | %g s | %g s | %g s | %d |\n",
 				strings.TrimSuffix(b.about, "."), b.name, b.first.Seconds(),
 				b.later.Seconds(), b.long.Seconds(), b.lost))
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // A member talks to the leader directly, and nobody relays for it. So a member of the core is as broken as its link to
-// a leader outside the core. docs/troubleshooting.md states this limit.
+// a leader outside the core. docs/fix/troubleshooting.md states this limit.
 
 // dropCutOffFromCore removes the members from the core that a remaining fault separates from the leader. Workers stay
 // if they are so many that the leader must hand over, which it never does for remote workers.

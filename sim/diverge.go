@@ -114,7 +114,7 @@ func (w *World) mayDiffer(m *member) bool {
 // chooseTakes is how long the operator needs to resolve a split. Many end by themselves before.
 const chooseTakes = 5 * time.Second
 
-// resolveSplit has the operator choose a right state if none has a majority, as docs/member-reference.md asks.
+// resolveSplit has the operator choose a right state if none has a majority, as docs/reference/member-reference.md asks.
 func (w *World) resolveSplit(m *member, e actors.Compared) {
 	if w.divergence == nil {
 		return

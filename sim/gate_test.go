@@ -92,7 +92,7 @@ func TestEachCellOfTheGate_golden(t *testing.T) {
 		}
 		tables = append(tables, strings.Join(rows, "\n")+"\n")
 	}
-	checkTables(t, "../docs/waiting-reference.md", tables)
+	checkTables(t, "../docs/reference/waiting-reference.md", tables)
 }
 
 func testCell(t *testing.T, source gate.Source, o cells.Obstacle, isEdit bool, slot uint32) {

@@ -59,9 +59,9 @@ func TestEachCellOfTheTableOfValues(t *testing.T) {
 			table += " " + got + " |"
 		}
 	}
-	page, err := os.ReadFile("../docs/waiting-reference.md")
+	page, err := os.ReadFile("../docs/reference/waiting-reference.md")
 	if err != nil || !strings.Contains(string(page), table) {
-		t.Errorf("docs/waiting-reference.md does not say what the runs got (%v):\n%s", err, table)
+		t.Errorf("docs/reference/waiting-reference.md does not say what the runs got (%v):\n%s", err, table)
 	}
 }
 

@@ -33,7 +33,7 @@ func main() {
 	})
 }
 
-// executor serves execute as described in docs/plugins.md.
+// executor serves execute as described in docs/integrate/plugins.md.
 type executor struct{ plugin.NetRPCUnsupportedPlugin }
 
 func (executor) GRPCServer(_ *plugin.GRPCBroker, s *grpc.Server) error {

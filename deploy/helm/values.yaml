@@ -1,4 +1,4 @@
-# With these values, a release named orrery equals deploy/kubernetes. See docs/helm.md.
+# With these values, a release named orrery equals deploy/kubernetes. See docs/operate/helm.md.
 
 image:
   repository: orrery

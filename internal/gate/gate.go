@@ -2,7 +2,7 @@
 // says what each condition and each edit does to a run that has not started, and a [Wait] is why one waits.
 //
 // The state follows this table for the conditions that only some sources must pass. A test runs every cell in the
-// simulator, and writes the table into docs/waiting-reference.md.
+// simulator, and writes the table into docs/reference/waiting-reference.md.
 package gate
 
 // Source is where a run comes from.

@@ -1,4 +1,4 @@
-// Package queue decides which waiting work gets the slots and resources that are free. docs/queue.md has its rules in
+// Package queue decides which waiting work gets the slots and resources that are free. docs/reference/waiting-reference.md has its rules in
 // the words of users.
 //
 // A [Queue] holds the waiters: runs, retries and items. Runs that need only a slot may be millions, so they stay in the

@@ -25,7 +25,7 @@ const (
 	inNumbers
 )
 
-// limits maps the rows of docs/limits.md, by their first words, to the constants they show.
+// limits maps the rows of docs/reference/limits.md, by their first words, to the constants they show.
 var limits = []struct {
 	row, dir, constant string
 	kind               limitKind
@@ -81,7 +81,7 @@ var limits = []struct {
 	{"patterns in a pause", "internal/pause", "maxPatterns", inNumbers},
 	{"`for` of a pause", "internal/pause", "maxPauseFor", inTime},
 	{"time for which an ended pause", "internal/pause", "PauseKept", inTime},
-	{"entries of [undone work](owed.md#limits) of a job", "internal/attention", "MaxUndone", inNumbers},
+	{"entries of [undone work](../fix/owed.md#limits) of a job", "internal/attention", "MaxUndone", inNumbers},
 	{"due times in a backfill", "internal/schedule", "MaxFires", inNumbers},
 	{"defined scopes", "internal/access", "MaxScopes", inNumbers},
 	{"[remote workers]", "internal/placement", "MaxRemoteWorkers", inNumbers},
@@ -141,9 +141,9 @@ var limits = []struct {
 	{"masked", "cmd/internal/executor/task", "MinMasked", inBytes},
 }
 
-// TestDocOfLimits compares docs/limits.md with the constants.
+// TestDocOfLimits compares docs/reference/limits.md with the constants.
 func TestDocOfLimits(t *testing.T) {
-	text, err := os.ReadFile("docs/limits.md")
+	text, err := os.ReadFile("docs/reference/limits.md")
 	if err != nil {
 		t.Fatal(err)
 	}

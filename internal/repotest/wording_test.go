@@ -1,6 +1,7 @@
 package repotest
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -69,9 +70,11 @@ func (r wordingRule) breaches(page string) []string {
 }
 
 func TestTheManualSpeaksOfTodayInOneSpelling(t *testing.T) {
-	paths, err := filepath.Glob("docs/*.md")
-	if err != nil || len(paths) < 50 {
-		t.Fatalf("only %d pages were found: %v", len(paths), err)
+	paths := slices.DeleteFunc(slices.Sorted(maps.Keys(markdownPages(t))), func(path string) bool {
+		return !strings.HasPrefix(path, "docs/") || strings.HasPrefix(path, "docs/dev/")
+	})
+	if len(paths) < 50 {
+		t.Fatalf("only %d pages were found", len(paths))
 	}
 	rules := []wordingRule{releaseNames(t), otherKeys, runAsNoun}
 	for _, path := range paths {

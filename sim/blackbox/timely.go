@@ -275,7 +275,7 @@ func (j *judge) demand(until time.Duration) {
 	}
 }
 
-// offerBudget is what docs/scheduling-reference.md allows a member that has just failed to add to the limit of a run
+// offerBudget is what docs/reference/scheduling-reference.md allows a member that has just failed to add to the limit of a run
 // on several members.
 const offerBudget = time.Second
 

@@ -11,7 +11,7 @@ import (
 )
 
 // From a minute after the last fault, a receiver's open incidents equal the status. Jobs still fail and recover then,
-// so a receiver may lag behind a change of the status, by as much as docs/notification-reference.md says.
+// so a receiver may lag behind a change of the status, by as much as docs/reference/notification-reference.md says.
 
 const (
 	// checkEvery is how often the leader checks the status.

@@ -22,7 +22,7 @@ var update = flag.Bool("update", false, "rewrite the generated tables in docs")
 const docsDir = "../../../docs/"
 
 // jobPages are the pages with generated tables and example jobs.
-var jobPages = []string{"jobs.md", "hangs.md", "recipes.md", "reference.md"}
+var jobPages = []string{"jobs/jobs.md", "fix/hangs.md", "jobs/recipes.md", "reference.md"}
 
 func readPage(t *testing.T, name string) string {
 	t.Helper()
@@ -264,7 +264,7 @@ func options(sets []*orrery.OptionSet) string {
 		}
 		if set.Plugin {
 			text += fmt.Sprintf(
-				" It is the [plugin](plugins.md) `orrery-executor-%s`, which comes with the packages and archives.",
+				" It is the [plugin](integrate/plugins.md) `orrery-executor-%s`, which comes with the packages and archives.",
 				set.Name,
 			)
 		}

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// unsafeSetUps has the definitions that make each text of the checklist in docs/security.md appear.
+// unsafeSetUps has the definitions that make each text of the checklist in docs/access/security.md appear.
 var unsafeSetUps = map[string]string{
 	"no member can run the jobs of scope": "{scope: a, run_as: [any], members: {team: a}}",
 	"its notify needs the secret":         `{scope: b, run_as: [any], notify: ["slack secret://hook"]}`,
@@ -31,7 +31,7 @@ var stagedElsewhere = map[string]string{
 
 func TestTheChecklistFailsForEachUnsafeSetUp_long(t *testing.T) {
 	g := newGuarded(t)
-	page, err := os.ReadFile("../../docs/security.md")
+	page, err := os.ReadFile("../../docs/access/security.md")
 	if err != nil {
 		t.Fatal(err)
 	}

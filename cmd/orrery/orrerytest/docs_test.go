@@ -21,10 +21,10 @@ func TestDocumentedCommandsExist_golden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dev, _ := filepath.Glob("../../docs/dev/*.md")
+	below, _ := filepath.Glob("../../docs/*/*.md")
 	typed := regexp.MustCompile("(?m)(?:^|`|\\| )orrery ([a-z][^`#\n|]*)")
 	found := 0
-	for _, page := range slices.Concat(pages, dev, []string{"../../README.md"}) {
+	for _, page := range slices.Concat(pages, below, []string{"../../README.md"}) {
 		if filepath.Base(page) == "cli.md" {
 			continue // generated from the commands
 		}
@@ -105,12 +105,12 @@ func validExamples(t *testing.T, names ...string) (all string) {
 }
 
 func TestParameterExamplesAreValid(t *testing.T) {
-	validExamples(t, "concepts.md", "parameters.md", "triggers.md", "resources.md")
+	validExamples(t, "start/concepts.md", "jobs/parameters.md", "jobs/triggers.md", "jobs/resources.md")
 }
 
 // The first example moves a run as the page says.
 func TestCalendarExamplesAreValid(t *testing.T) {
-	all := validExamples(t, "calendars.md", "pauses.md", "dates.md", "dependencies.md")
+	all := validExamples(t, "jobs/calendars.md", "operate/pauses.md", "jobs/dates.md", "jobs/dependencies.md")
 	stdout, stderr, _ := run(t, all, "job", "next", "invoices", "-f", "-", "--after", "2027-05-01T00:00", "-n", "1")
 	if !strings.Contains(stdout, "Fri 2027-05-07 08:00") || !strings.Contains(stdout, "instead of Thu (Ascension)") {
 		t.Errorf("%s%s", stdout, stderr)

@@ -10,13 +10,15 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-func TestFanOutExamplesAreValid(t *testing.T) { validExamples(t, "parameters.md", "fan-out.md") }
+func TestFanOutExamplesAreValid(t *testing.T) {
+	validExamples(t, "jobs/parameters.md", "jobs/fan-out.md")
+}
 
-// This follows docs/fan-out.md.
+// This follows docs/jobs/fan-out.md.
 func TestFanOutManual_long(t *testing.T) {
 	longtest.Only(t)
 	ready := t.TempDir() + "/us-is-ready"
-	r := followText(t, strings.ReplaceAll(repoFile(t, "docs/fan-out.md"), "/tmp/us-is-ready", ready))
+	r := followText(t, strings.ReplaceAll(repoFile(t, "docs/jobs/fan-out.md"), "/tmp/us-is-ready", ready))
 	r.start(nil)
 	r.bePatient()
 	r.do("resume")

@@ -171,4 +171,4 @@ func TestImportedChecksAcceptTheirPings_long(t *testing.T) {
 	}
 }
 
-func TestElsewhereExamplesAreValid(t *testing.T) { validExamples(t, "elsewhere.md") }
+func TestElsewhereExamplesAreValid(t *testing.T) { validExamples(t, "start/elsewhere.md") }

@@ -45,7 +45,7 @@ func TestListsAreComplete(t *testing.T) {
 		}
 		return found
 	}
-	term := func(name string) string { return all("docs/glossary.md", `^\| `+name+` \|(.*)`)[0] }
+	term := func(name string) string { return all("docs/reference/glossary.md", `^\| `+name+` \|(.*)`)[0] }
 	help := func(command, flag string) string {
 		cmd, _, _ := newRoot().Find(strings.Fields(command))
 		return cmd.Flag(flag).Usage
@@ -63,7 +63,7 @@ func TestListsAreComplete(t *testing.T) {
 		"events in the help":       {help("agent", "notify-when"), events},
 		"events of a job":          {strings.Join(command.EnumOf[api.Notify]("When"), " "), events},
 		"events in the forms":      {repoFile(t, "cmd/internal/web/static/notifications.js"), events},
-		"events in the manual":     {docSection(t, "docs/notifications.md", "Events"), events},
+		"events in the manual":     {docSection(t, "docs/operate/notifications.md", "Events"), events},
 		"events in the glossary":   {all("docs/dev/glossary.md", `^\| news \|(.*)`)[0], events},
 		"causes in the help":       {help("execution list", "cause"), runs.Causes},
 		"causes in the glossary":   {strings.ReplaceAll(term("cause"), "-", "_"), runs.Causes},
@@ -72,13 +72,13 @@ func TestListsAreComplete(t *testing.T) {
 		"roles in the help":        {help("token create", "role"), roles},
 		"roles in the glossary":    {term("role"), roles},
 		"services in the help":     {help("agent", "notify"), services},
-		"services in the manual":   {docSection(t, "docs/notifications.md", "Services"), services},
+		"services in the manual":   {docSection(t, "docs/operate/notifications.md", "Services"), services},
 		"alerts of Alertmanager": {
-			docSection(t, "docs/notifications.md", "Services"),
+			docSection(t, "docs/operate/notifications.md", "Services"),
 			all("cmd/internal/notify/alertmanager.go", `"(Orrery\w+)"`),
 		},
 		"alerts of Prometheus": {
-			docSection(t, "docs/monitoring.md", "Set up Prometheus"),
+			docSection(t, "docs/operate/monitoring.md", "Set up Prometheus"),
 			all("deploy/monitoring/alerts.yml", `alert: (\w+)`),
 		},
 	} {

@@ -667,7 +667,7 @@ func TestEveryCommandIsDocumented_golden(t *testing.T) {
 	if code != 0 {
 		t.Fatalf("exit code %d", code)
 	}
-	const path = "../../docs/cli.md"
+	const path = "../../docs/reference/cli.md"
 	if *update {
 		if err := os.WriteFile(path, []byte(stdout), 0o644); err != nil {
 			t.Fatal(err)
@@ -678,7 +678,7 @@ func TestEveryCommandIsDocumented_golden(t *testing.T) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(string(have), stdout); diff != "" {
-		t.Errorf("docs/cli.md is out of date; run make golden (-have +want):\n%s", diff)
+		t.Errorf("docs/reference/cli.md is out of date; run make golden (-have +want):\n%s", diff)
 	}
 }
 

@@ -197,7 +197,7 @@ func (p proxied) passesLinks() {
 func TestNginxUnderAPrefix_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
-	p := newProxied(t, "headers", recipes(t, "web.md", 1)[0], "")
+	p := newProxied(t, "headers", recipes(t, "start/web.md", 1)[0], "")
 	p.url += "/orrery"
 	p.want(200, "<title>", "GET /ui/", "")
 	p.passesPrograms()
@@ -240,7 +240,7 @@ func TestNginxThatLogsPeopleIn_long(t *testing.T) {
 	for i := range 600 {
 		people["dev"] = append(people["dev"], fmt.Sprint("engineering/project-", i))
 	}
-	blocks := recipes(t, "login.md", 3)
+	blocks := recipes(t, "access/login.md", 3)
 	for name, c := range map[string]struct{ identity, recipe, login, logout string }{
 		"oauth2-proxy": {"id-token", blocks[1], "/oauth2/sign_in", "/oauth2/sign_out"},
 		"Authelia":     {"headers", blocks[2], "https://auth.example.com/", "https://auth.example.com/logout"},

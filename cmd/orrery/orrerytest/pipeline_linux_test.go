@@ -11,10 +11,10 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/idtoken/idtokentest"
 )
 
-// The scopes, the job and the commands are those that docs/pipelines.md prints.
+// The scopes, the job and the commands are those that docs/integrate/ci.md prints.
 func TestPipelinesAsDocumented_long(t *testing.T) {
 	g, ci := newGuarded(t), idtokentest.Start(t)
-	page, err := os.ReadFile("../../docs/pipelines.md")
+	page, err := os.ReadFile("../../docs/integrate/ci.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ func (g guarded) team(scope, role string) session {
 	return s
 }
 
-// This follows docs/teams.md.
+// This follows docs/access/teams.md.
 func TestQuotasRefuseAndAreShown_long(t *testing.T) {
 	admin := newGuarded(t)
 	admin.pipe(

@@ -40,7 +40,7 @@ func (s session) start(m *live.Member) {
 	s.until("health")
 }
 
-// This follows "Jobs without a scope" in docs/teams.md.
+// This follows "Jobs without a scope" in docs/access/teams.md.
 func TestJobsWithoutAScopeKeepOffItsUsers_long(t *testing.T) {
 	longtest.Only(t)
 	m, _, admin := withTwoUsers(t)

@@ -21,7 +21,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/podmantest"
 )
 
-// recipe follows a section of docs/recipes.md, block by block, as an admin of a real cluster.
+// recipe follows a section of docs/jobs/recipes.md, block by block, as an admin of a real cluster.
 type recipe struct {
 	session
 	text    string // what is left of the section
@@ -33,7 +33,7 @@ var recipeBlock = regexp.MustCompile("(?s)```(\\w+)\n(.*?)```")
 
 // newRecipe reads a section. The test fails unless it runs all of its blocks.
 func newRecipe(t *testing.T, heading string) *recipe {
-	return followText(t, docSection(t, "docs/recipes.md", heading))
+	return followText(t, docSection(t, "docs/jobs/recipes.md", heading))
 }
 
 // followText is newRecipe for any text of the manual.
@@ -241,7 +241,7 @@ func TestEverydayRecipesNoticeAFailure_long(t *testing.T) {
 	calls := map[string]string{
 		"backup": "tar mv", "largest-logs": "du sort", "mirror": "rsync", "disk-space": "df", "dump": "pg_dump gzip mv",
 	}
-	for _, block := range recipeBlock.FindAllStringSubmatch(docSection(t, "docs/recipes.md", "Everyday jobs"), -1) {
+	for _, block := range recipeBlock.FindAllStringSubmatch(docSection(t, "docs/jobs/recipes.md", "Everyday jobs"), -1) {
 		var job map[string]any
 		if block[1] != "yaml" || yaml.Unmarshal([]byte(block[2]), &job) != nil || calls[job["name"].(string)] == "" {
 			continue

@@ -27,7 +27,7 @@ func TestRecipeRunsPython_long(t *testing.T) {
 	if _, err := os.Stat(python); err != nil {
 		longtest.Missing(t, "python", err)
 	}
-	r := followText(t, repoFile(t, "docs/python.md"))
+	r := followText(t, repoFile(t, "docs/jobs/python.md"))
 	r.start(keysOf(t, "tags: {app: report}"))
 	r.shell(python + " -m venv --without-pip venv")
 	_, script := r.next("python")
@@ -52,7 +52,7 @@ finally:
 
 func TestRecipeReadsVault_long(t *testing.T) {
 	longtest.Only(t)
-	r := followText(t, repoFile(t, "docs/vault.md"))
+	r := followText(t, repoFile(t, "docs/jobs/vault.md"))
 	r.start(nil)
 	r.script("vault", `[ "$VAULT_TOKEN" = token-of-vault ] && cat DIR/password`)
 	r.script("pg_dump", `echo "with:$PGPASSWORD" | tee -a DIR/dumps`)
@@ -80,7 +80,7 @@ func TestRecipeReadsVault_long(t *testing.T) {
 func TestRecipeRunsOverSSH_long(t *testing.T) {
 	longtest.Only(t)
 	longtest.NeedRoot(t)
-	r := followText(t, repoFile(t, "docs/ssh.md"))
+	r := followText(t, repoFile(t, "docs/jobs/ssh.md"))
 	r.start(keysOf(t, "tags: {reaches: db1}"))
 	here := []string{"ssh ", "ssh -F " + r.startSSH() + " ", "/usr/local/bin", r.dir, "/run/lock/", r.dir + "/lock-"}
 	r.script("vacuum", "echo start >>DIR/log; while [ -e DIR/busy ]; do sleep 0.1; done; echo end >>DIR/log")

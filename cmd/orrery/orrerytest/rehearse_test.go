@@ -48,10 +48,10 @@ func TestRehearseWithCalendarsAndPauses(t *testing.T) {
 	}
 }
 
-// The example in docs/rehearsal.md must match the command's output.
+// The example in docs/jobs/rehearsal.md must match the command's output.
 func TestDocumentedRehearsal_golden(t *testing.T) {
 	t.Chdir("../..")
-	const page = "docs/rehearsal.md"
+	const page = "docs/jobs/rehearsal.md"
 	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)

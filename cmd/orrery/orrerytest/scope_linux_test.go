@@ -7,7 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 )
 
-// This follows docs/teams.md.
+// This follows docs/access/teams.md.
 func TestATeamGetsItsScope_long(t *testing.T) {
 	admin := newGuarded(t)
 	admin.pipe("scope: shop", "job apply -f -", exit.Usage, "run_as: missing")

@@ -72,7 +72,7 @@ func TestAnOldCommandLineBacksUp_upgrade(t *testing.T) {
 	})
 	today.do("job run split --wait")
 	save := exec.Command(former, "snapshot", "save", path, "--addr", today.addr)
-	if strings.HasSuffix(former, "1879a41") { // see docs/upgrades.md
+	if strings.HasSuffix(former, "1879a41") { // see docs/operate/upgrades.md
 		save = exec.Command("sh", "-c", `"$0" snapshot save - --addr "$1" >"$2"`, former, today.addr, path)
 	}
 	if said, err := save.CombinedOutput(); err != nil {

@@ -2,7 +2,7 @@ package reference
 
 import "maps"
 
-// This file models the headroom of docs/queue.md: the quarter of a member's slots, and of a scope's quota, that the
+// This file models the headroom of docs/reference/waiting-reference.md: the quarter of a member's slots, and of a scope's quota, that the
 // items of a long list must leave free for other work.
 
 // headroom returns how much of a capacity (a member's slots or a scope's quota) items must leave free for other work: a

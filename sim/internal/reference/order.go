@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The order of docs/queue.md.
+// The order of docs/reference/waiting-reference.md.
 
 // line returns what waits for members, in order.
 func (s *Scheduler) line() (all []claim) {

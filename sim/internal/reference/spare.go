@@ -2,7 +2,7 @@ package reference
 
 import "slices"
 
-// This file models the spare slots of docs/queue.md. A member with the default number of slots takes a job that has no
+// This file models the spare slots of docs/reference/waiting-reference.md. A member with the default number of slots takes a job that has no
 // attempt there, unless it would still be full if each job had only one attempt.
 
 // spare is the resource that counts a member's slots in use beyond each job's first attempt.

@@ -1,3 +1,3 @@
-// Package doccmd has `orrery doc`, which turns the help texts of all commands into the reference docs/cli.md, or into
+// Package doccmd has `orrery doc`, which turns the help texts of all commands into the reference docs/reference/cli.md, or into
 // man pages.
 package doccmd

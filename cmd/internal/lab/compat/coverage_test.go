@@ -39,7 +39,7 @@ func TestScriptHasEveryRoute_golden(t *testing.T) {
 
 // TestScriptHasEveryCommand_golden reads the commands from cli.md, which a test of cmd/orrery keeps current.
 func TestScriptHasEveryCommand_golden(t *testing.T) {
-	commands := listed(t, "docs/cli.md", `(?m)^## (orrery .*)$`)
+	commands := listed(t, "docs/reference/cli.md", `(?m)^## (orrery .*)$`)
 	invocation := regexp.MustCompile(`\borrery( [a-z][a-z-]*)+`)
 	called := map[string]bool{}
 	for _, s := range readScript(t) {

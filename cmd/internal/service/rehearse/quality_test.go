@@ -13,7 +13,7 @@ import (
 )
 
 // TestHowGoodAForecastIs simulates three hours of a busy cluster with varying durations, and forecasts
-// the third hour from the state at its start. docs/rehearsal.md shows the table that -v prints.
+// the third hour from the state at its start. docs/jobs/rehearsal.md shows the table that -v prints.
 func TestHowGoodAForecastIs(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow under the race detector")

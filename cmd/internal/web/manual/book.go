@@ -5,18 +5,29 @@
 package manual
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
+	"path"
 	"regexp"
+	"slices"
 	"strings"
 )
 
 // Contents is the name of the page that lists the others: each of its sections is a group of links.
 const Contents = "README"
 
+// moved has the pages that a release has served under another name, and where their text is now.
+var moved = map[string]string{
+	"archive-storage":  "archive-reference",
+	"pipelines":        "ci",
+	"queue":            "waiting-reference",
+	"worker-lifetimes": "remote-workers",
+}
+
 // Book is a parsed manual. It is immutable.
 type Book struct {
-	pages  map[string]*page // by the name of the file, without .md
+	pages  map[string]*page // by the name of the file, without its folder and .md
 	groups []group
 	index  *index
 }
@@ -34,19 +45,22 @@ type link struct {
 	about   string // what describes the target: the text, or the whole item of a list that it begins
 }
 
-// Open reads the pages at the top of a folder. Links that leave them lead to the repository, at the given version if
-// that is a release. It fails if a page cannot be read, or the contents are missing.
+// Open reads the pages in a folder and in those directly below it. Links that leave them lead to the repository, at the given version if
+// that is a release. It fails if a page cannot be read, two have one name, or the contents are missing.
 func Open(files fs.FS, version string) (*Book, error) {
 	b := &Book{pages: map[string]*page{}}
 	var sections []*section
-	for _, name := range Pages(files) {
-		source, err := fs.ReadFile(files, name+".md")
+	for _, file := range pageFiles(files) {
+		source, err := fs.ReadFile(files, file)
 		if err != nil {
 			return nil, err
 		}
-		p, err := parsePage(name, source, sourceAddress(version))
+		p, err := parsePage(file, source, sourceAddress(version))
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
+			return nil, fmt.Errorf("%s: %w", file, err)
+		}
+		if other := b.pages[p.Name]; other != nil {
+			return nil, fmt.Errorf("%s has the same name as %s", file, other.file)
 		}
 		b.pages[p.Name] = p
 		sections = append(sections, p.Sections...)
@@ -74,24 +88,34 @@ func sourceAddress(version string) string {
 	return repository + "main/"
 }
 
-// Pages returns the names of the pages in a folder.
-func Pages(files fs.FS) []string {
-	names := must(fs.Glob(files, "*.md"))
-	for i, name := range names {
-		names[i] = strings.TrimSuffix(name, ".md")
+// Pages returns the names of the pages that [Open] reads, sorted.
+func Pages(files fs.FS) (names []string) {
+	for _, file := range pageFiles(files) {
+		names = append(names, nameOf(file))
 	}
+	slices.Sort(names)
 	return names
 }
+
+func pageFiles(files fs.FS) []string {
+	return slices.Concat(must(fs.Glob(files, "*.md")), must(fs.Glob(files, "*/*.md")))
+}
+
+// nameOf returns the name of the page in a file. It has no folder, so that an address outlasts a move.
+func nameOf(file string) string { return strings.TrimSuffix(path.Base(file), ".md") }
+
+// currentName returns the name of a page, given its present or a former one.
+func currentName(name string) string { return cmp.Or(moved[name], name) }
 
 // comment matches the marks that generators and tests leave in the pages.
 var comment = regexp.MustCompile(`(?m)^<!--.*-->\n`)
 
-// Text returns the Markdown of PAGE, or of the section PAGE#ANCHOR with those below it. PAGE may end with .md, as in the
-// pages' own links.
+// Text returns the Markdown of PAGE, or of the section PAGE#ANCHOR with those below it. PAGE may have a folder and end with
+// .md, as in the pages' own links.
 func (b *Book) Text(address string) (text string, found bool) {
 	name, anchor, _ := strings.Cut(address, "#")
-	p := b.pages[strings.TrimSuffix(strings.TrimPrefix(name, "docs/"), ".md")]
-	if p == nil {
+	p := b.pages[currentName(nameOf(name))]
+	if p == nil || strings.Contains(name, " ") { // a question may end like a path
 		return "", false
 	}
 	source, found := p.sourceOf(anchor)

@@ -2,7 +2,6 @@ package manual
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"html/template"
 	"path"
@@ -25,6 +24,7 @@ type page struct {
 	Title    string
 	HTML     template.HTML
 	Sections []*section
+	file     string // its path below the folder docs
 	source   []byte
 }
 
@@ -50,12 +50,12 @@ func (s *section) address() string {
 }
 
 // parsePage renders a page. HTML in it is left out. repository is the address of the files outside the manual.
-func parsePage(name string, source []byte, repository string) (*page, error) {
+func parsePage(file string, source []byte, repository string) (*page, error) {
 	// The content security policy forbids the default, an attribute style.
 	tables := extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute))
 	markdown := goldmark.New(goldmark.WithExtensions(tables, extension.Strikethrough))
 	document := markdown.Parser().Parse(text.NewReader(source))
-	p := &page{Name: name, Title: name, source: source}
+	p := &page{Name: nameOf(file), Title: nameOf(file), file: file, source: source}
 	current := &section{page: p} // text above the first heading is in no section
 	for block := document.FirstChild(); block != nil; block = block.NextSibling() {
 		if heading, ok := block.(*ast.Heading); ok && heading.Lines().Len() > 0 {
@@ -64,8 +64,11 @@ func parsePage(name string, source []byte, repository string) (*page, error) {
 			current.addText(block)
 		}
 		visit(block, func(node ast.Node) {
-			if a, ok := node.(*ast.Link); ok {
-				current.resolve(a, repository)
+			switch node := node.(type) {
+			case *ast.Link:
+				current.resolve(node, repository)
+			case *ast.Image:
+				node.Destination = []byte(p.locate(string(node.Destination)))
 			}
 		})
 	}
@@ -142,22 +145,32 @@ func (s *section) addText(block ast.Node) {
 	}
 }
 
+// locate returns the path below the folder docs of a file that the page links to. "" is the page itself.
+func (p *page) locate(link string) string {
+	if link == "" {
+		return p.file
+	}
+	return path.Join(path.Dir(p.file), link)
+}
+
 // resolve turns a link between files into one between addresses, and records it.
 func (s *section) resolve(a *ast.Link, repository string) {
-	target := string(a.Destination)
-	file, _, _ := strings.Cut(target, "#")
-	name, isMarkdown := strings.CutSuffix(cmp.Or(file, s.page.Name+".md"), ".md")
+	link, _, _ := strings.Cut(string(a.Destination), "#")
+	anchor := strings.TrimPrefix(string(a.Destination), link) // with its #
+	file := s.page.locate(link)
+	folder, _, _ := strings.Cut(path.Dir(file), "/")
 	switch {
-	case strings.Contains(file, ":"):
+	case strings.Contains(link, ":"):
 		markOutside(a, "Outside the manual")
-	case path.Dir(file) == "pictures":
+	case folder == "pictures":
+		a.Destination = []byte(file)
 	case file == schema.File:
 		a.Destination = []byte("../../" + file) // the API serves it
-	case isMarkdown && path.Dir(file) == ".":
-		a.Destination = []byte(name + strings.TrimPrefix(target, file))
+	case path.Ext(file) == ".md" && folder != ".." && folder != "dev": // the program has no pages for developers
+		a.Destination = []byte(nameOf(file) + anchor)
 		s.addLink(a)
 	default:
-		a.Destination = []byte(repository + path.Join("docs", target))
+		a.Destination = []byte(repository + path.Join("docs", file) + anchor)
 		markOutside(a, path.Join("docs", file)+" in the source code, on GitHub")
 	}
 }

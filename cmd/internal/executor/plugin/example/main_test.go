@@ -50,7 +50,7 @@ func errorText(err error) string {
 
 // The docs show the example unchanged.
 func TestTheExampleOfThePage(t *testing.T) {
-	page, err := os.ReadFile("../../../../../docs/plugins.md")
+	page, err := os.ReadFile("../../../../../docs/integrate/plugins.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,6 +62,6 @@ func TestTheExampleOfThePage(t *testing.T) {
 	want := regexp.MustCompile(`"github.com/.*/pluginpb".*\n`).
 		ReplaceAllString(string(code), "\"example.com/greet/pluginpb\"\n")
 	if !strings.Contains(string(page), "```go\n"+want+"```\n") {
-		t.Error("docs/plugins.md does not hold main.go as it is: copy it there")
+		t.Error("docs/integrate/plugins.md does not hold main.go as it is: copy it there")
 	}
 }

@@ -51,7 +51,7 @@ func Play() {
 	goplugin.Serve(served)
 }
 
-// playForeign implements only what docs/plugins.md requires of an executor.
+// playForeign implements only what docs/integrate/plugins.md requires of an executor.
 func playForeign() {
 	path := filepath.Join(os.Getenv("PLUGIN_UNIX_SOCKET_DIR"), "plugin")
 	listener, err := net.Listen("unix", path)

@@ -124,7 +124,7 @@ func needNetworkTools(t *testing.T, m *machine) {
 
 // startNginx runs the configuration of the docs, and on another port a copy that does not pass WebSockets.
 func (b *branch) startNginx() {
-	page, err := os.ReadFile("../../../../../docs/remote-workers.md")
+	page, err := os.ReadFile("../../../../../docs/operate/remote-workers.md")
 	b.lb.must(err)
 	_, recipe, _ := strings.Cut(string(page), "```nginx\n")
 	recipe, _, _ = strings.Cut(strings.ReplaceAll(recipe, "/etc/nginx/", ""), "```")

@@ -28,15 +28,15 @@ func TestTheChart_kubernetes(t *testing.T) {
 	o := newOperator(t, k)
 	o.addDisks(8)
 
-	commands := o.block("install.md", "kubectl apply -k")
+	commands := o.block("start/install.md", "kubectl apply -k")
 	if strings.Count(o.file("deploy/kubernetes/kustomization.yaml"), "#     "+strings.ReplaceAll(commands, "\n", "\n#     ")) != 1 {
 		t.Error("kustomization.yaml has other commands than install.md")
 	}
 	o.shows(commands, `(?s)((leader|follower).*){3}`)
 	o.run("kubectl delete -k deploy/kubernetes && kubectl delete pvc --all")
 
-	o.run(o.block("install.md", "helm install orrery"))
-	o.run(o.block("helm.md", "kubectl create namespace jobs"))
+	o.run(o.block("start/install.md", "helm install orrery"))
+	o.run(o.block("operate/helm.md", "kubectl create namespace jobs"))
 	o.run("kubectl rollout status statefulset/orrery && kubectl rollout status statefulset/orrery-agent")
 	o.connect()
 	o.until("orrery member list", `(?s)(alive.*){5}`)
@@ -151,13 +151,13 @@ func (o *operator) connect() {
 func switchOver(o *operator) {
 	o.run(`kubectl create cronjob report -n jobs --image app --schedule '* * * * *' -- sh -c "echo \${ORRERY_DUE:-\$HOSTNAME} >>$PWD/runs"`)
 	o.until("cat runs", "report-")
-	o.run(o.block("cronjobs.md", "job import kubernetes"))
+	o.run(o.block("start/cronjobs.md", "job import kubernetes"))
 	o.until("date +%S", "^[0-3]") // early in a minute
-	o.run(o.block("cronjobs.md", "pause set cronjobs"))
+	o.run(o.block("start/cronjobs.md", "pause set cronjobs"))
 	o.until("kubectl get cronjob report -n jobs --no-headers", `True +0 `)
 	switched := time.Now().Unix() / 60
 	o.until("echo $(($(date +%s) / 60 - "+fmt.Sprint(switched)+"))", "^1") // a due time passes during the pause
-	o.run(o.block("cronjobs.md", "resume cronjobs"))
+	o.run(o.block("start/cronjobs.md", "resume cronjobs"))
 	o.until("cat runs", `(?s)Z\n.*Z\n`)
 	o.run("orrery job disable report")
 

@@ -32,7 +32,7 @@ func ReceiveIncidents(
 	})
 }
 
-// incident parses a request; see "Webhooks" in docs/notification-reference.md.
+// incident parses a request; see "Webhooks" in docs/reference/notification-reference.md.
 func incident(r request) (Incident, error) {
 	if r.head.Method != http.MethodPost {
 		return Incident{}, fmt.Errorf("%s %s: expected POST", r.head.Method, r.head.URL.Path)
