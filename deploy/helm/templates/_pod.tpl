@@ -18,8 +18,8 @@ securityContext:
 image: {{ print .image.repository ":" .image.tag | quote }}
 imagePullPolicy: {{ .image.pullPolicy }}
 {{- $resources := deepCopy (.resources | default dict) }}
-{{- if $resources.requests }}
-{{- $isLarge := and .isServer (not ($resources.limits | default dict).memory) }}
+{{- if get $resources "requests" }}
+{{- $isLarge := and (get . "isServer") (not (get (get $resources "limits" | default dict) "memory")) }}
 {{- $_ := merge $resources.requests (dict "memory" (empty $isLarge | ternary "256Mi" "1Gi")) }}
 {{- end }}
 resources: {{ toJson $resources }}

@@ -41,6 +41,26 @@ var refused = map[string]string{
 	"{kubernetes: {namespace: jobs}, config: {kubeconfig: x}}": "config.kubeconfig",
 }
 
+// requestedMemory has what a server and an agent request with some values.
+var requestedMemory = map[string][2]string{
+	"{agents: 1}": {"1Gi", "256Mi"},
+	"{agents: 1, resources: {limits: {memory: 512Mi}}}":   {"256Mi", "256Mi"},
+	"{agents: 1, resources: {requests: {memory: 300Mi}}}": {"300Mi", "300Mi"},
+}
+
+func checkMemory(values string, want [2]string) error {
+	objects, err := renderChart("orrery", values)
+	if err != nil {
+		return err
+	}
+	for i, name := range []string{"StatefulSet orrery", "StatefulSet orrery-agent"} {
+		if !strings.Contains(byName(objects)[name], "memory: "+want[i]+"\n") {
+			return fmt.Errorf("%s does not request %s of memory", name, want[i])
+		}
+	}
+	return nil
+}
+
 // checkChart verifies that the chart equals the manifests by default, is valid with every value set, and rejects
 // wrong values.
 func checkChart(manifests resmap.ResMap) error {
@@ -71,6 +91,11 @@ func checkChart(manifests resmap.ResMap) error {
 	}
 	for _, values := range podReleases {
 		if err := checkPodRelease(values); err != nil {
+			return fmt.Errorf("with %s: %w", values, err)
+		}
+	}
+	for values, want := range requestedMemory {
+		if err := checkMemory(values, want); err != nil {
 			return fmt.Errorf("with %s: %w", values, err)
 		}
 	}
