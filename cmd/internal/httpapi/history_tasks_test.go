@@ -69,3 +69,15 @@ func TestTheCSVHasTheFiltersOfTheList(t *testing.T) {
 	w.a.ask("GET", "/v1/executions?during=March", "").want(400, "last-month")
 	w.a.ask("GET", "/v1/executions:export?during=today&from=2020-01-01", "").want(400, "neither from nor to")
 }
+
+func TestFailuresThatAJobHasNoRoomForAreNotCalledGone(t *testing.T) {
+	w := newWorld(t)
+	w.a.ask("POST", "/v1/jobs", job("bill", "false", `"params":{"c":{}}`)).want(201, "")
+	for c := range attention.MaxUndone + 1 {
+		w.a.ask("POST", "/v1/jobs/bill/run", fmt.Sprintf(`{"c":"%d"}`, c))
+	}
+	eventually(t, "a warning counts the oldest failure", func() bool {
+		answer := w.a.ask("GET", "/v1/jobs/bill/executions?limit=1&state=unrepaired", "").want(200, "")
+		return strings.Contains(fmt.Sprint(answer.header), "lacks 1 older failure")
+	})
+}

@@ -23,6 +23,7 @@ type unrepaired struct {
 	ids      map[uint64]bool
 	bookings map[uint64]bool // the uids of the jobs with failed bookings, which share one entry
 	gone     int             // failures that the history no longer has
+	dropped  int             // failures that their jobs had no room to track; the history may have them
 	isCut    bool            // there are more than were read
 }
 
@@ -44,6 +45,11 @@ func (q Query) searchUnrepaired(c *gateway.Client) (api.ExecutionList, error) {
 	if q.only.gone > 0 {
 		c.Warn("", fmt.Sprintf("the history no longer has %s: see orrery job attention",
 			check.Plural(q.only.gone, "unrepaired failure")))
+	}
+	if q.only.dropped > 0 {
+		c.Warn("", fmt.Sprintf("this list lacks %s, because a job tracks only a limited number: "+
+			"orrery execution list --state failed,lost shows all failures that the history has",
+			check.Plural(q.only.dropped, "older failure")))
 	}
 	if q.only.isCut {
 		c.Warn("", "too many failures are not repaired to list them all: name a job")
@@ -85,8 +91,10 @@ func (u *unrepaired) add(k *orrerypb.Concern) {
 	case k.Kind != attention.Failed && k.Kind != attention.Paused: // a pause takes the place of its failure
 	case k.Bookings > 0:
 		u.bookings[k.Uid] = true
+	case k.Dropped > 0:
+		u.dropped += int(k.Dropped)
 	case k.Execution == 0:
-		u.gone += max(1, int(k.Dropped))
+		u.gone++
 	default:
 		u.ids[k.Execution] = true
 	}

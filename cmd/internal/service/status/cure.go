@@ -96,7 +96,11 @@ func (s *survey) describe(k *concern, details bool) api.Attention {
 		a.Cure.Advice = cmp.Or(s.adviceForHeld(k), a.Cure.Advice)
 	}
 	a.Owner = job.Owner
-	a.Cause = cmp.Or(whyItemsAreLeft(k, x), whyForgotten(k), s.causeOf(k, job, x), wordings[k.Kind].cause)
+	usual := wordings[k.Kind].cause
+	if !details && k.Kind == attention.Failed && k.Execution != 0 {
+		usual = "this list is too long for every cause: see orrery execution get " + a.Execution
+	}
+	a.Cause = cmp.Or(whyItemsAreLeft(k, x), whyForgotten(k), s.causeOf(k, job, x), usual)
 	addWork(&a, k)
 	a.LastLine = lastLine(x, job)
 	return a

@@ -73,6 +73,22 @@ func TestAPageOfJobsHasTheReasonsOfTheWholeList(t *testing.T) {
 	})
 }
 
+func TestALongListSaysWhereTheOtherCausesAre(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.put("invoice", "hang", manual+`,"params":{"c":{}},"overlap":"allow"`)
+		for i := range 501 {
+			c.ask("POST", "jobs/invoice/run", fmt.Sprintf(`{"c":"%d"}`, i))
+		}
+		for len(c.server.Machine.Running()) > 0 {
+			c.end("", orrery.Result{ExitCode: 1, Reason: orrery.ReasonExit})
+		}
+		all, err := c.reporter.Attention(c.client(), "invoice")
+		if err != nil || len(all) != 501 || !strings.HasSuffix(all[500].Cause, "execution get "+all[500].Execution) {
+			t.Errorf("%d entries, the last of them %+v: %v", len(all), all[len(all)-1], err)
+		}
+	})
+}
+
 func TestAMemberThatNearsItsMemoryLimitIsAProblem(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		c.memory = &api.MemoryUse{Used: 900 << 20, Limit: 1 << 30}
