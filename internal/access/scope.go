@@ -143,7 +143,7 @@ func (s Scope) checkRunAs() error {
 // AllowsAnyUser reports whether jobs run as their member allows.
 func (s Scope) AllowsAnyUser() bool { return slices.Contains(s.RunAs, AnyUser) }
 
-// RunsAsRoot reports whether one of the users is root. No member accepts that in its run-as.
+// RunsAsRoot reports whether one of the users is root.
 func (s Scope) RunsAsRoot() bool {
 	return slices.ContainsFunc(s.RunAs, func(entry string) bool {
 		user, _, _ := strings.Cut(entry, ":")

@@ -67,8 +67,8 @@ type Options struct {
 
 	// RunAs is the user for all attempts, "user" or "user:group", each a name or number; "" is
 	// the agent's own. More may follow, separated by commas, which a job can select by su.
-	// Neither root nor the agent's own user is allowed. The agent needs CAP_SETUID, CAP_SETGID
-	// and CAP_KILL; otherwise Open fails.
+	// Root cannot be the first, and the agent's own user is not allowed. The agent needs CAP_SETUID,
+	// CAP_SETGID and CAP_KILL; otherwise Open fails.
 	//
 	// Files named by attempts are read and written with that user's permissions.
 	RunAs string

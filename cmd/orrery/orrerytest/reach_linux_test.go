@@ -60,7 +60,7 @@ func TestJobsWithoutAScopeKeepOffItsUsers_long(t *testing.T) {
 		"would run it as daemon, which is only for the jobs of scope shop",
 	)
 
-	admin.apply("{scope: ops, run_as: [root]}", "no member runs jobs as root")
+	admin.apply("{scope: ops, run_as: [root]}", "could take over the cluster")
 	admin.untilStatus("scope ops has root in run_as")
 }
 

@@ -41,7 +41,8 @@ func (k Catalog) view(v *orrerypb.NamedView) api.NamedView {
 		scope := wire.ToScope(named)
 		view.Text, view.Warnings = api.DescribeScope(scope), scope.PipelineWarnings()
 		if scope.RunsAsRoot() {
-			view.Warnings = append(view.Warnings, "run_as: no member runs jobs as root, which could take over the cluster: name another user, and give it what it needs with sudo")
+			view.Warnings = append(view.Warnings, "run_as: on a member that allows root, the scope's jobs could take over the "+
+				"cluster: name another user, and give it what it needs with sudo")
 		}
 		return view
 	}

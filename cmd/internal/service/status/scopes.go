@@ -44,8 +44,8 @@ func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
 			continue
 		}
 		if scope.RunsAsRoot() {
-			open = append(open, fmt.Sprintf("scope %s has root in run_as, which no member allows, "+
-				"since such jobs could take over the cluster: name another user", name))
+			open = append(open, fmt.Sprintf("scope %s has root in run_as, so on a member that allows root, "+
+				"its jobs could take over the cluster: name another user", name))
 		}
 		for _, entry := range scope.RunAs {
 			user, _, _ := strings.Cut(entry, ":")
