@@ -127,7 +127,7 @@ var limits = []struct {
 	{"changes shown", "store/internal/audit", "MaxRows", inNumbers},
 	{"age of these", "store/internal/audit", "MaxAge", inTime},
 	{"executions whose traces wait", "cmd/internal/agent/telemetry", "maxQueuedTraces", inNumbers},
-	{"length", "cmd/internal/cli/output", "MaxAhead", inTime},
+	{"length", "cmd/internal/cli/rehearsecmd", "maxRehearsed", inTime},
 	{"repetitions", "cmd/internal/cli/rehearsecmd", "maxSeeds", inNumbers},
 	{"file of members", "cmd/internal/cli/rehearsecmd", "maxMembersFile", inBytes},
 	{"file of definitions", "cmd/internal/cli/definitions", "MaxFileSize", inBytes},
