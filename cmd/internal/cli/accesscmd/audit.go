@@ -34,7 +34,7 @@ func AuditCommand() *cobra.Command {
 		Short: "Show the audit log, latest first",
 		Long: "Show the audit log: who changed or ran a job or changed the cluster, with which token, from which\n" +
 			"address and through which member. Entries are kept for three months, and longer in an archive. The\n" +
-			"members' logs have them too, along with rejected requests. Needs the role admin; any reader can use\n" +
+			"members' logs also have the entries, and rejected requests. Needs the role admin; any reader can use\n" +
 			"`orrery job versions` to see who wrote a job.",
 		Args: command.NoArgs("did you mean --job %s?"),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {

@@ -40,16 +40,16 @@ func LoginCommand() *cobra.Command {
 	var paste bool
 	cmd := to.WithClient(&cobra.Command{
 		Use:   "login",
-		Short: "Log in with the company's account, through a browser",
-		Long: "Log in with the company's account, through a browser. The login is saved in a file that only you can\n" +
-			"read. Later commands for the same address use it, unless they are given a token.",
+		Short: "Log in with single sign-on, through a browser",
+		Long: "Log in with single sign-on, through a browser. The login is saved in a file that only you can read. Later\n" +
+			"commands for the same address use the login, unless they are given a token.",
 		Example: "  export ORRERY_ADDR=https://orrery.example.com\n  orrery login",
 		Args:    command.CheckArgs(cobra.NoArgs),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		return logIn(cmd, c, to.Config, paste || os.Getenv("SSH_CONNECTION") != "")
 	})
 	cmd.Flags().BoolVar(
-		&paste, "paste", false, "the browser is on another machine: paste the code that it shows (default over SSH)",
+		&paste, "paste", false, "paste a code from a browser on another machine (default over SSH)",
 	)
 	return cmd
 }
@@ -198,7 +198,7 @@ func LogoutCommand() *cobra.Command {
 	var to connect.Flags
 	return to.WithClient(&cobra.Command{
 		Use:   "logout",
-		Short: "End the saved login, on all members",
+		Short: "Revoke the saved login on all members",
 		Args:  command.CheckArgs(cobra.NoArgs),
 	}, func(cmd *cobra.Command, _ *client.Client, _ []string) error {
 		cfg := to.Config
@@ -223,7 +223,7 @@ func LogoutCommand() *cobra.Command {
 func WhoamiCommand() *cobra.Command {
 	return verbs.List(
 		"whoami",
-		"Show who you are to the cluster, and your roles",
+		"Show your identity and your roles",
 		false,
 		(*client.Client).Session,
 		func(s api.Session) printer.Table {

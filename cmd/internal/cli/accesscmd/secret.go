@@ -70,9 +70,9 @@ func secretSetCommand() *cobra.Command {
 	})
 	cmd.Flags().StringVarP(&file, "file", "f", "-", "file with the value, or - for stdin")
 	cmd.Flags().StringVar(
-		&value.Scope, "scope", "", "allow only the jobs of this scope to use it; '*' is none (default: as for a job)",
+		&value.Scope, "scope", "", "restrict the secret to this scope's jobs; '*' for no scope (default: your scope, if you may write in only one)",
 	)
-	cmd.Flags().StringVar(&role, "role", "write", "the role with which a job must be written to use it: write or admin")
+	cmd.Flags().StringVar(&role, "role", "write", "role that a job's author needs to use the secret: write or admin")
 	command.CompleteFlag(cmd, "role", "write", "admin")
 	cmd.Flags().BoolVar(&value.Admin, "admin", false, "the released spelling of --role admin")
 	_ = cmd.Flags().MarkHidden("admin")
@@ -113,7 +113,7 @@ func secretDeleteCommand() *cobra.Command {
 		func(c *client.Client, ctx context.Context, name string) (any, error) {
 			return nil, c.RemoveSecret(ctx, name, force)
 		})
-	cmd.Flags().BoolVar(&force, "force", false, "delete them even if jobs use them; their next executions will fail")
+	cmd.Flags().BoolVar(&force, "force", false, "delete secrets even if jobs use them; those jobs' next executions will fail")
 	return cmd
 }
 

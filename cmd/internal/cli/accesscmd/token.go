@@ -53,11 +53,11 @@ func tokenCreateCommand() *cobra.Command {
 		Use:   "create NAME",
 		Short: "Create an API token",
 		Long: "Create an API token. It is printed to stdout, once; only its hash is stored.\n\n" +
-			"--role says what it may do. The cluster keeps it: it has that role in one scope, and works on\nall members at once.\n\n" +
-			"With --file or --offline, it is a token of the configuration instead, which needs no running cluster, never\n" +
-			"expires, and has its role in all scopes. The members need the line with its hash.\n\n" +
-			"A token with the role worker only admits remote workers. They get its tags, and only those jobs of its\n" +
-			"scope that name one of them. They stay when it expires.",
+			"With --role, the token is stored in the cluster, has that role in one scope, and works on all members.\n\n" +
+			"With --file or --offline, the token is for the members' configuration instead: add the line with its hash\n" +
+			"on each member. Such a token needs no running cluster, never expires, and has its role in all scopes.\n\n" +
+			"A token with the role worker only admits remote workers. The workers get the token's tags, and run only\n" +
+			"the jobs of its scope that name one of these tags. They stay admitted after the token expires.",
 		Example: "  orrery token create ci --role write --scope shop --expires 90d\n" +
 			"  orrery token create berlin --role worker --scope shop --tag site=berlin --expires 7d\n" +
 			"  orrery token create root --role admin --file /etc/orrery/tokens",
@@ -134,11 +134,11 @@ func tokenCreateCommand() *cobra.Command {
 		"read, run, write or admin, each including those before it; or ping, proxy or worker",
 	)
 	command.CompleteFlag(cmd, "role", "read", "run", "write", "admin", "ping", "proxy", "worker")
-	f.Var((*tagsFlag)(&request.Tags), "tag", "with --role worker: a tag of its workers; repeatable")
+	f.Var((*tagsFlag)(&request.Tags), "tag", "with --role worker: a tag to give to the workers; repeatable")
 	f.Var((*timeflag.Duration)(&request.ForgetAfter), "forget-after",
 		"with --role worker: remove its workers once they have been away for this long")
 	f.StringSliceVar(
-		&scopes, "scope", nil, "a defined `scope`, or '*' for all (default: the only one that you administer)",
+		&scopes, "scope", nil, "an existing `scope`, or '*' for all (default: your scope, if you administer only one)",
 	)
 	f.Var((*timeflag.Duration)(&request.Expires), "expires", "how long a token of the cluster is valid, at most a year")
 	f.Lookup("expires").DefValue = "90d"
@@ -284,9 +284,9 @@ func tokenDeleteCommand() *cobra.Command {
 	var by, scope string
 	cmd := connect.WithClient(&cobra.Command{
 		Use:   "delete NAME | ID | --by PERSON",
-		Short: "Delete a token or login, or all of a person",
-		Long: "Delete a token or login of the cluster, which revokes it. To delete one of the configuration, remove its line and reload.\n" +
-			"The remote workers that a token has admitted stay until `orrery member delete`.",
+		Short: "Delete a token or login, or all of a person's tokens and logins",
+		Long: "Revoke a token or login that is stored in the cluster. For a token in the configuration, remove its line\n" +
+			"and reload. Remote workers that a token has admitted stay until `orrery member delete`.",
 		Example: "  orrery token delete ci --scope shop\n  orrery token delete --by anna@example.com",
 		Args:    command.CheckArgs(cobra.MaximumNArgs(1)),
 		ValidArgsFunction: complete.FirstName(func(ctx context.Context, c *client.Client) ([]string, error) {
@@ -321,7 +321,7 @@ func tokenDeleteCommand() *cobra.Command {
 	cmd.Flags().StringVar(
 		&by, "by", "", "delete the logins of this person, and all tokens that the person has created under any name",
 	)
-	cmd.Flags().StringVar(&scope, "scope", "", "scope of the token, if its name is in several")
+	cmd.Flags().StringVar(&scope, "scope", "", "scope of the token, if several scopes have a token of that name")
 	return cmd
 }
 
@@ -329,10 +329,10 @@ func tokenExchangeCommand() *cobra.Command {
 	to := &connect.Flags{ExchangesIDToken: true}
 	return to.WithClient(&cobra.Command{
 		Use:   "exchange",
-		Short: "Print a token of 15 minutes for a CI pipeline",
-		Long: "Exchange the ID token of a CI system for a token of 15 minutes, and print it, for programs such as curl.\n" +
-			"A scope must list the pipeline. ORRERY_ID_TOKEN is the ID token, or `github` to request one from GitHub Actions.\n" +
-			"Other commands of orrery make this exchange themselves.",
+		Short: "Print a 15-minute API token for a CI pipeline",
+		Long: "Exchange a CI system's ID token for a 15-minute API token, and print the API token for programs such as\n" +
+			"curl. A scope must list the pipeline. Set ORRERY_ID_TOKEN to the ID token, or to `github` to request one\n" +
+			"from GitHub Actions. Other orrery commands make this exchange automatically.",
 		Example: "  token=$(orrery token exchange)",
 		Args:    command.CheckArgs(cobra.NoArgs),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {

@@ -22,7 +22,7 @@ func ArchiveCommand() *cobra.Command {
 		archiveSetCommand(), archiveGetCommand(), archiveFlushCommand(), archiveDeleteCommand())
 }
 
-const addressingHelp = "`STYLE` of a bucket's address: path, or virtual for BUCKET.HOST (default: by the endpoint)"
+const addressingHelp = "`STYLE` of a bucket's address: path, or virtual for BUCKET.HOST (default: depends on the endpoint)"
 
 func archiveSetCommand() *cobra.Command {
 	var to api.ArchiveLocation
@@ -30,10 +30,10 @@ func archiveSetCommand() *cobra.Command {
 	cmd := connect.WithClient(&cobra.Command{
 		Use:   "set URL",
 		Short: "Point the cluster at an S3-compatible bucket or a shared folder",
-		Long: "Set the archive, once every server has written and read a test object there. The servers take their\n" +
-			"credentials from the AWS variables, files or roles. The history that the cluster still has is written\n" +
-			"first. Needs the role admin.\n\n" +
-			"The archive of another cluster is refused, unless this cluster was restored from its snapshot.",
+		Long: "Set the archive's location. Every server must first write and read a test object there, with credentials\n" +
+			"from its AWS variables, files or roles. The cluster's existing history is archived first. Needs the role\n" +
+			"admin.\n\n" +
+			"Another cluster's archive is refused, unless this cluster was restored from that cluster's snapshot.",
 		Example: "  orrery archive set s3://acme-orrery/prod --endpoint https://s3.example.com\n  orrery archive set file:///mnt/orrery",
 		Args:    command.CheckArgs(cobra.ExactArgs(1)),
 	}, func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -63,14 +63,14 @@ func archiveSetCommand() *cobra.Command {
 	cmd.Flags().StringVar(&to.SSEKMSKeyID, "sse-kms-key-id", "",
 		"with --sse aws:kms: id, alias or ARN of the `KEY` (default: the S3 server chooses)")
 	cmd.Flags().BoolVar(&takeOver, "take-over", false,
-		"use the storage although it has the archive of another cluster, which then stops writing, or has lost this one's")
+		"use the location even if this cluster's archive was lost from it, or it holds the archive of another cluster, which then stops writing")
 	return cmd
 }
 
 func archiveGetCommand() *cobra.Command {
 	return verbs.List(
 		"get",
-		"Show the archive, and what waits to be written",
+		"Show the archive's location and backlog",
 		true,
 		(*client.Client).Archive,
 		func(a api.Archive) printer.Table {
@@ -119,9 +119,9 @@ func archiveGetCommand() *cobra.Command {
 func archiveFlushCommand() *cobra.Command {
 	return connect.WithClient(&cobra.Command{
 		Use:   "flush",
-		Short: "Write the executions, audit entries and output that wait",
-		Long: "Write the executions, audit entries and output that wait, and return once they are stored. Otherwise\n" +
-			"executions and audit entries are written after an hour, or when they fill a file.",
+		Short: "Write pending executions, audit entries and output to the archive",
+		Long: "Write pending executions, audit entries and output to the archive, and return once they are stored.\n" +
+			"Without a flush, executions and audit entries are written after an hour, or when they fill a file.",
 		Args: command.CheckArgs(cobra.NoArgs),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		if err := flushArchive(cmd, c); err != nil {
@@ -152,10 +152,10 @@ func archiveDeleteCommand() *cobra.Command {
 	cmd := connect.WithClient(&cobra.Command{
 		Use:   "delete",
 		Short: "Turn the archive off, and leave its files",
-		Long: "Write what waits, then stop writing to the archive and reading from it. Its files stay, and setting the\n" +
-			"same URL again continues it.\n\n" +
-			"After a restore, it confirms that the cluster does without an archive, and gives up on one that the restore\n" +
-			"could not read.",
+		Long: "Write pending data, then stop writing to the archive and reading from it. The files stay: set the same URL\n" +
+			"again to continue the archive.\n\n" +
+			"After a restore, use this command to confirm that the cluster needs no archive, even if the restore could\n" +
+			"not read the former archive.",
 		Args: command.CheckArgs(cobra.NoArgs),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		former, err := c.Archive(cmd.Context())
@@ -174,6 +174,6 @@ func archiveDeleteCommand() *cobra.Command {
 		}
 		return output.PrintOnSuccess(cmd, err, "the archive is off; its files stay in "+printer.Plain(former.URL))
 	})
-	cmd.Flags().BoolVar(&force, "force", false, "do not write what waits, as when the bucket is gone")
+	cmd.Flags().BoolVar(&force, "force", false, "do not write pending data, for example if the bucket is gone")
 	return cmd
 }

@@ -37,25 +37,25 @@ func snapshotRestoreCommand() *cobra.Command {
 		Use:   "restore FILE",
 		Short: "Replace the cluster's state with a snapshot",
 		Long: "Replace the jobs, history and settings of the cluster with those of a snapshot. FILE can be - for stdin.\n" +
-			"The command first prints a plan of all that will be run, held, stopped, dropped or revived. Without --force,\n" +
+			"The command first prints a plan of what will be run, held, stopped, dropped or revived. Without --force,\n" +
 			"it changes nothing.\n\n" +
-			"What the cluster, the archive or a broker knows to have run since the snapshot does not run again. Other work\n" +
-			"may have run, so it is held: orrery status lists it until you retry it, mark it as done or dismiss it.\n" +
-			"With --run-missed it runs instead, by each job's misfire and on_lost policies.\n\n" + fromArchiveHelp,
+			"Work does not run again if the cluster, the archive or a message broker shows that it ran after the\n" +
+			"snapshot. Work that may have run is held: orrery status lists it until you retry it, mark it as done or\n" +
+			"dismiss it. With --run-missed, that work runs instead, following each job's misfire and on_lost policies.\n\n" + fromArchiveHelp,
 		Args: command.CheckArgs(cobra.ExactArgs(1)),
 	}, func(cmd *cobra.Command, c *client.Client, files []string) error { return f.restore(cmd, c, files[0]) })
 	f.source.addFlags(cmd)
 	cmd.Flags().BoolVar(&f.force, "force", false, "really replace the cluster's state")
 	cmd.Flags().BoolVar(&f.runMissed, "run-missed", false, "run the work that was due or unfinished since the snapshot")
 	cmd.Flags().BoolVar(&f.drill, "drill", false,
-		"practice in a second cluster, which then starts no job, sends nothing and writes to no archive")
+		"test the restore in a second cluster, which then starts no job, sends nothing and writes to no archive")
 	cmd.Flags().BoolVar(&f.ignoreClock, "ignore-clock", false,
-		"restore although the cluster's time is behind this machine's, the snapshot or the archive")
+		"restore even if the cluster's clock is behind this machine's clock, the snapshot or the archive")
 	cmd.Flags().StringVar(&f.access, "access", "",
-		"`WHOSE` roles, tokens, remote workers and secrets to have, cluster or snapshot; default: the cluster's if the snapshot is its own, else the snapshot's and yours")
+		"`WHOSE` roles, tokens, remote workers and secrets to keep: cluster or snapshot (default: cluster if the snapshot is from this cluster, else snapshot plus your own access)")
 	cmd.Flags().StringVar(&f.archive, "archive", "",
-		"`URL` of the archive that knows what has run since; default: the one that FILE is in, or that the snapshot names")
-	cmd.Flags().BoolVar(&f.allNames, "all-names", false, "print each name in the plan, not only the first of each line")
+		"`URL` of the archive to check for executions after the snapshot (default: the archive that holds FILE, or that the snapshot names)")
+	cmd.Flags().BoolVar(&f.allNames, "all-names", false, "print all names in the plan, not only the first few of each line")
 	return cmd
 }
 

@@ -44,7 +44,7 @@ func snapshotSaveCommand() *cobra.Command {
 		Use:   "save FILE",
 		Short: "Save a snapshot of the cluster to a file, or to stdout with -",
 		Long: "Save the current state of the cluster to a file. The file appears under its name only once it is\n" +
-			"complete and has been verified. Of a cluster that is newer than this program, only the checksums are verified.",
+			"complete and has been verified. If the cluster is newer than this program, only checksums are verified.",
 		Args: command.CheckArgs(cobra.ExactArgs(1)),
 	}, func(cmd *cobra.Command, c *client.Client, files []string) error {
 		if files[0] == "-" {

@@ -23,9 +23,9 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-const fromArchiveHelp = "FILE can also be the address of an archive, such as s3://BUCKET/PREFIX or file:///FOLDER, for its\n" +
-	"newest intact snapshot; or that address followed by /snapshots/NAME, such as one from before a bad\n" +
-	"edit. The command reads the archive itself, with the AWS credentials of this machine."
+const fromArchiveHelp = "FILE can also be the address of an archive, such as s3://BUCKET/PREFIX or file:///FOLDER, to use its\n" +
+	"newest intact snapshot. Append /snapshots/NAME to choose another snapshot. The command reads the archive\n" +
+	"directly, with the AWS credentials of this machine."
 
 // snapshotSource has the flags for reading a snapshot from an archive.
 type snapshotSource struct{ location archive.Location }

@@ -21,7 +21,7 @@ func KeygenCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "keygen",
 		Short: "Generate a cluster secret",
-		Long: "Print a random value for the configuration key `encrypt`. All members of a cluster need the same one.\n" +
+		Long: "Print a random value for the configuration key `encrypt`. All members of a cluster need the same value.\n" +
 			"If you save it for `encrypt-file`, the agent's user must be able to read the file.",
 		Example: "  (umask 077; orrery keygen > encrypt)\n" +
 			"  orrery keygen | sudo install -o orrery -g orrery -m 600 /dev/stdin /etc/orrery/encrypt",
@@ -58,8 +58,8 @@ func tlsCertCommand() *cobra.Command {
 	cmd := certCommand(&cobra.Command{
 		Use:   "cert MEMBER",
 		Short: "Issue a member's certificate",
-		Long: "Issue a member's certificate: MEMBER.pem for tls-cert-file and MEMBER-key.pem for tls-key-file. Only\n" +
-			"its owner can read the key, so chown it to the agent's user.",
+		Long: "Issue a member's certificate: MEMBER.pem for tls-cert-file and MEMBER-key.pem for tls-key-file. The\n" +
+			"key file is readable only by its owner, so chown it to the agent's user.",
 		Args: command.CheckArgs(cobra.ExactArgs(1)),
 	}, 365, func(dir string, valid time.Duration, names []string) (cert, key string, err error) {
 		return trust.WriteCert(ca, dir, trust.Certificate{Member: names[0], Hosts: hosts, Valid: valid})

@@ -156,7 +156,7 @@ func memberDrainCommand() *cobra.Command {
 		Short: "Stop placing new work on a member",
 		Long: "Stop placing new work on a member. Its running executions continue. The member stays drained across\n" +
 			"restarts until you use --undo; `member list` shows the state.\n\n" +
-			"A remote worker can be drained while it is away. Its absence is then no problem.",
+			"A remote worker can be drained while it is away. Its absence is then not reported as a problem.",
 		Example:           "  orrery member drain web1\n  orrery member drain web1 --undo",
 		Args:              command.CheckArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: complete.Names(lookup.MemberNames),
@@ -178,7 +178,7 @@ func memberAwayCommand() *cobra.Command {
 		Use:   "away NAME",
 		Short: "Expect a remote worker to be away at times",
 		Long: "Expect a remote worker to be away at times, such as each night. `orrery status` then reports only an\n" +
-			"absence that lasts longer. It still reports the jobs that cannot run meanwhile.",
+			"absence longer than --up-to, but still reports the jobs that cannot run meanwhile.",
 		Example:           "  orrery member away till --up-to 14h\n  orrery member away till --undo",
 		Args:              command.CheckArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: complete.Names(lookup.MemberNames),
@@ -192,7 +192,7 @@ func memberAwayCommand() *cobra.Command {
 		}
 		return output.PrintOnSuccess(cmd, c.ExpectAbsence(cmd.Context(), names[0], upTo), names[0]+text)
 	})
-	cmd.Flags().Var((*timeflag.Duration)(&upTo), "up-to", "the longest absence that is no problem")
+	cmd.Flags().Var((*timeflag.Duration)(&upTo), "up-to", "longest absence that is not reported as a problem")
 	cmd.Flags().BoolVar(&undo, "undo", false, "report each absence again")
 	return cmd
 }
@@ -202,12 +202,12 @@ func memberDeleteCommand() *cobra.Command {
 		Use:   "delete NAME",
 		Short: "Delete a failed member that will not come back, or a remote worker",
 		Long: "Delete a failed member that will not come back. Its attempts count as lost. An attempt of a job with\n" +
-			"on_lost: wait may still be running, so it is not retried: check the machine, and then use `execution retry`\n" +
-			"or `execution done`. A lost attempt no longer holds its job's overlap, limits or locks, so the next due time\n" +
-			"can start beside it. If the machine may still be running, pause those jobs first.\n" +
-			"If the member has pods, look at `orrery pod list` first, because other members delete them.\n\n" +
-			"A remote worker can be deleted at any time. Its key becomes void, and the attempts that run on it are lost,\n" +
-			"so drain it first if you can. To return, it needs an empty data-dir and a valid token.",
+			"on_lost: wait may still be running, so it is not retried: check the machine, and then use\n" +
+			"`execution retry` or `execution done`. A lost attempt no longer counts for its job's overlap, limits or\n" +
+			"locks, so the job can start again. If the machine may still be running, pause its jobs first.\n" +
+			"If the member has pods, check `orrery pod list` first, because other members will delete the pods.\n\n" +
+			"A remote worker can be deleted at any time. Its key is revoked and its running attempts are lost, so drain\n" +
+			"it first if you can. To rejoin, the worker needs an empty data-dir and a valid token.",
 		Args:              command.CheckArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: complete.Names(lookup.MemberNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {

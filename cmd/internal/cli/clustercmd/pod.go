@@ -34,7 +34,7 @@ type podFlags struct {
 func (f *podFlags) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.namespace, "namespace", "", "the namespace of the pods, as in the key kubernetes-namespace")
-	flags.StringVar(&f.kubeconfig, "kubeconfig", "", "how to reach Kubernetes; without it, as this pod's service account")
+	flags.StringVar(&f.kubeconfig, "kubeconfig", "", "kubeconfig file (default: use this pod's service account)")
 	flags.StringVar(&f.Cluster, "cluster", "", "only the pods of the Orrery cluster with this id, as pod list shows it")
 	flags.StringVar(&f.Member, "member", "", "only the pods of this member")
 	flags.StringArrayVar(&f.StatefulSets, "statefulset", nil,
@@ -115,8 +115,8 @@ func podListCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List the pods of jobs in a namespace",
-		Long: "List the pods of jobs in a namespace. It asks only Kubernetes, so it also shows the exit codes that a\n" +
-			"failed member has not reported.",
+		Long: "List the pods of jobs in a namespace. The command queries Kubernetes directly, so it also shows exit codes\n" +
+			"that a failed member has not reported.",
 		Example: "  orrery pod list --namespace jobs --kubeconfig ~/.kube/config",
 		Args:    command.CheckArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -146,10 +146,10 @@ func podDeleteCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete",
 		Short: "Delete the pods of a cluster that is gone",
-		Long: "Delete the pods of an Orrery cluster that is gone, with their finalizers. Those that run are stopped, and\n" +
-			"no result is recorded. It needs --cluster or --statefulset, since installations may share a namespace.\n" +
-			"`pod list` with the same selection shows what it would delete.\n\n" +
-			"A cluster that runs deletes its own pods. If one of its members will not return, use `member delete`.",
+		Long: "Delete the pods of an Orrery cluster that is gone, and remove their finalizers. Running pods are stopped,\n" +
+			"and no result is recorded. --cluster or --statefulset is required, since installations may share a\n" +
+			"namespace. `pod list` with the same flags shows which pods would be deleted.\n\n" +
+			"A running cluster deletes its own pods. If one of its members will not return, use `member delete`.",
 		Example: "  orrery pod delete --namespace jobs --kubeconfig ~/.kube/config --statefulset ops/orrery",
 		Args:    command.CheckArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -174,7 +174,7 @@ func podDeleteCommand() *cobra.Command {
 		},
 	}
 	f.addFlags(cmd)
-	cmd.Flags().DurationVar(&settle, "settle", 0, "continue until no pod has appeared for this long, while members stop")
+	cmd.Flags().DurationVar(&settle, "settle", 0, "keep deleting until no pod has appeared for this long, in case members are still stopping")
 	prompt.AddYesFlag(cmd, &yes)
 	return cmd
 }

@@ -59,9 +59,9 @@ func raftDeleteCommand() *cobra.Command {
 func raftChooseCommand() *cobra.Command {
 	return connect.WithClient(&cobra.Command{
 		Use:   "choose-state SERVER",
-		Short: "Rebuild the other servers from one, if their states differ",
-		Long: "If the states of the servers differ and none has a majority, orrery status asks you to choose one.\n" +
-			"The other servers are then rebuilt from it, and keep their old states in their data-dir.",
+		Short: "Rebuild diverged servers from one server's state",
+		Long: "If the servers' states differ and no state has a majority, orrery status asks you to choose a server. The\n" +
+			"other servers are then rebuilt from that server, and keep their old states in their data-dir.",
 		Args: command.CheckArgs(cobra.ExactArgs(1)),
 	}, func(cmd *cobra.Command, c *client.Client, servers []string) error {
 		return output.PrintOnSuccess(cmd,

@@ -86,8 +86,8 @@ func recordingSaveCommand() *cobra.Command {
 		Use:   "save [FILE]",
 		Short: "Save the members' recordings to a file, or to stdout with -",
 		Long: "Save the members' recent inputs and decisions to one file for `sim replay`. Commands, URLs, headers,\n" +
-			"output and secrets are masked: each letter becomes an x, each digit a 1. Job and member names are not.\n" +
-			"FILE defaults to orrery-TIME.recording.",
+			"output and secrets are masked: each letter becomes an x, each digit a 1. Job and member names are not\n" +
+			"masked. FILE defaults to orrery-TIME.recording.",
 		Args: command.CheckArgs(cobra.MaximumNArgs(1)),
 	}, func(cmd *cobra.Command, c *client.Client, files []string) error {
 		path := "orrery-" + time.Now().UTC().Format("20060102-150405") + ".recording"

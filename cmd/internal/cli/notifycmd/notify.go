@@ -34,10 +34,10 @@ func testCommand(readLocal func(*pflag.FlagSet) (notify.Hooks, error)) *cobra.Co
 	cmd := connect.WithClient(&cobra.Command{
 		Use:   "test [NAME…]",
 		Short: "Send test messages to receivers",
-		Long: "Have the leader send test messages to receivers that orrery notify list names, and report the answers.\n" +
-			"Without a name, send them from here to all in the local agent's configuration file and environment.\n\n" +
-			"Receivers of incidents get a made-up incident and its end. Receivers of events get a made-up message\n" +
-			"of each kind. Services that monitor jobs get a start and a success.",
+		Long: "Have the leader send test messages to receivers from orrery notify list, and report the responses. Without\n" +
+			"NAME, this machine sends them to all receivers in the local agent's configuration and environment.\n\n" +
+			"Receivers of incidents get a test incident and its resolution. Receivers of events get a test message of\n" +
+			"each kind. Services that monitor jobs get a start and a success.",
 		Example: "  orrery notify test ops --when failure\n" +
 			"  sudo -u orrery orrery notify test --to me@example.org",
 		Args:              cobra.ArbitraryArgs,

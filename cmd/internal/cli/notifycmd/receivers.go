@@ -30,10 +30,11 @@ func setCommand() *cobra.Command {
 	cmd := connect.WithClient(&cobra.Command{
 		Use:   "set NAME",
 		Short: "Add a receiver, or replace its URL",
-		Long: "Store a receiver in the cluster, encrypted. Its URL is read from stdin, or prompted for on a terminal.\n" +
-			"A token may follow it, after a space. For pagerduty, the routing key alone is enough. For mail, give an address.\n\n" +
-			"With --incidents, a chat or webhook hears once of each problem that orrery status lists, and of its end.\n" +
-			"Without it, it hears of every failed execution, and not of the cluster's own problems.",
+		Long: "Store a receiver in the cluster, encrypted. Its URL is read from stdin, or prompted for on a terminal. A\n" +
+			"token may follow the URL, after a space. For pagerduty, the routing key is enough. For mail, give an\n" +
+			"address.\n\n" +
+			"With --incidents, a chat or webhook is notified when a problem in orrery status begins and when it ends.\n" +
+			"Otherwise the receiver is notified of every failed execution, but not of the cluster's own problems.",
 		Example:           "  orrery notify set ops --service slack --incidents",
 		Args:              command.CheckArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: complete.FirstName(receiverNames),
@@ -62,7 +63,7 @@ func setCommand() *cobra.Command {
 		return output.PrintOnSuccess(cmd, err, "receiver "+name+" is set; try it with orrery notify test "+name)
 	})
 	cmd.Flags().StringVar(&service, "service", "", "one of "+services)
-	cmd.Flags().BoolVar(&incidents, "incidents", false, "send incidents instead of events (default: as before)")
+	cmd.Flags().BoolVar(&incidents, "incidents", false, "send incidents instead of events (default: unchanged)")
 	cmd.Flags().StringVarP(&file, "file", "f", "-", "file with the URL, or - for stdin")
 	command.CompleteFlag(cmd, "service", notify.ServiceNames()...)
 	return cmd

@@ -84,9 +84,9 @@ func setCommand() *cobra.Command {
 	cmd := connect.WithClient(&cobra.Command{
 		Use:   "set NAME VALUE | NAME=VALUE…",
 		Short: "Change settings",
-		Long: "Change settings, all or none. The others keep their values, even if somebody changes them at the same\n" +
-			"time. `setting list` describes them. Needs the role admin.\n\n" +
-			"A change that deletes history or moves jobs says so, and asks first. Without a terminal, it needs --yes.",
+		Long: "Change settings atomically. Settings that you do not name are left alone, so concurrent changes to them\n" +
+			"are not lost. `setting list` describes all settings. Needs the role admin.\n\n" +
+			"A change that deletes history or moves jobs asks for confirmation. Without a terminal, it needs --yes.",
 		Example: "  orrery setting set history_max_age 90d\n" +
 			"  orrery setting set lost_after=2m heartbeat_every=5s",
 		Args:              command.CheckArgs(cobra.MinimumNArgs(1)),
@@ -146,7 +146,7 @@ func resetCommand() *cobra.Command {
 	var yes bool
 	cmd := connect.WithClient(&cobra.Command{
 		Use:               "reset NAME…",
-		Short:             "Give settings their default values",
+		Short:             "Reset settings to their defaults",
 		Args:              command.CheckArgs(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: command.CompleteWords(settingNames()...),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {

@@ -29,9 +29,9 @@ func problemListCommand() *cobra.Command {
 	var out output.Flags
 	cmd := connect.WithClient(&cobra.Command{
 		Use:   "list",
-		Short: "List the problems, each with its ID and its start",
-		Long: "List the problems of `status` that are not in a job's attention, including acknowledged ones.\n" +
-			"For the others, run `orrery job list --status attention`.",
+		Short: "List the problems, with their IDs and start times",
+		Long: "List the problems that `status` reports, including acknowledged ones, except for jobs that need attention.\n" +
+			"For those jobs, run `orrery job list --status attention`.",
 		Args: command.CheckArgs(cobra.NoArgs),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		err := output.Show(cmd, out, c.Problems, problemTable)
@@ -72,10 +72,10 @@ func problemAcknowledgeCommand() *cobra.Command {
 	var withdraw bool
 	cmd := connect.WithClient(&cobra.Command{
 		Use:   "acknowledge ID…",
-		Short: "Say that somebody knows of a problem",
-		Long: "Acknowledge problems of `problem list`. They then no longer count in `status`, and are shown with your\n" +
-			"name and note. That ends with the problem, or after a day. With --for, it also covers a problem that\n" +
-			"ends and comes back. The jobs that `status` shows below a problem are acknowledged with it.",
+		Short: "Mark a problem as known",
+		Long: "Acknowledge problems from `problem list`. They no longer count in `status`, and are shown with your name\n" +
+			"and note. The acknowledgement ends with the problem or after a day, unless you give --for. It also covers\n" +
+			"the jobs that `status` shows below the problem.",
 		Example: "  orrery problem acknowledge worker:branch-7 --note 'off at night' --for 2160h",
 		Args:    command.CheckArgs(cobra.MinimumNArgs(1)),
 	}, func(cmd *cobra.Command, c *client.Client, ids []string) (all error) {
@@ -96,8 +96,8 @@ func problemAcknowledgeCommand() *cobra.Command {
 		}
 		return all
 	})
-	cmd.Flags().StringVar(&note, "note", "", "what the others should know, such as a ticket")
-	cmd.Flags().Var((*timeflag.Duration)(&span), "for", "how long it lasts, even if the problem ends and comes back")
+	cmd.Flags().StringVar(&note, "note", "", "note for other users, such as a ticket number")
+	cmd.Flags().Var((*timeflag.Duration)(&span), "for", "how long the acknowledgement lasts, even if the problem ends and comes back")
 	cmd.Flags().BoolVar(&withdraw, "undo", false, "remove the acknowledgement")
 	cmd.MarkFlagsMutuallyExclusive("undo", "note")
 	cmd.MarkFlagsMutuallyExclusive("undo", "for")

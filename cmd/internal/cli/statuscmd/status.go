@@ -27,8 +27,8 @@ func Command() *cobra.Command {
 		Use:   "status",
 		Short: "Show the cluster's health",
 		Long: "Show the cluster's health on one screen: the leader, unreachable or lagging members, pauses, the jobs\n" +
-			"that need attention, each with its cause and its cure, and the next due times.\n\n" +
-			"Exit codes: 0 healthy, 1 needs attention, 6 no leader or no member is reachable.",
+			"that need attention, each with its cause and a suggested fix, and the next due times.\n\n" +
+			"Exit codes: 0 healthy, 1 needs attention, 6 there is no leader, or no member is reachable.",
 		Args: command.NoArgs("for a job, run orrery job get %s"),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		var last api.Status
@@ -47,7 +47,7 @@ func Command() *cobra.Command {
 		return nil
 	})
 	out.AddTo(cmd, true)
-	connect.AddScopeFlag(cmd, "of jobs, show only those of this scope")
+	connect.AddScopeFlag(cmd, "hide the jobs outside this scope")
 	return cmd
 }
 

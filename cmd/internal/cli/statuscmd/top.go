@@ -55,7 +55,7 @@ func TopCommand() *cobra.Command {
 	})
 	cmd.Flags().BoolVar(&once, "once", false, "print one screen and exit")
 	cmd.Flags().DurationVar(&every, "every", 2*time.Second, "refresh interval")
-	connect.AddScopeFlag(cmd, "of jobs, show only those of this scope")
+	connect.AddScopeFlag(cmd, "hide the jobs outside this scope")
 	to.SetDefaultPatience(cmd, 0)
 	return cmd
 }

@@ -25,9 +25,10 @@ func Command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "agent",
 		Short: "Run a cluster member",
-		Long: "Run a cluster member. With --server it is a server, which votes, stores the cluster's state and runs\n" +
-			"jobs. Without it, it is a worker, which only runs jobs. With --connect it is a remote worker, which\n" +
-			"only dials out, and gets only the jobs that name it. If it was removed, or is a copy, it exits with 78.\n\n" +
+		Long: "Run a cluster member. By default the member is a worker, which only runs jobs. With --server it is a\n" +
+			"server, which also votes and stores the cluster's state. With --connect it is a remote worker, which\n" +
+			"only dials out, and gets only the jobs that name one of its token's tags. A remote worker exits with 78\n" +
+			"if it was deleted, or if another agent is connected with the same key.\n\n" +
 			"SIGTERM and Ctrl-C stop the agent gracefully. SIGHUP and `orrery reload` reload its configuration.\n" +
 			"Every flag is also a configuration key and an environment variable: --log-level is log-level and\n" +
 			"ORRERY_LOG_LEVEL. Flags that only Dkron uses are accepted and ignored.",

@@ -37,7 +37,7 @@ func ReloadCommand() *cobra.Command {
 		Use:   "reload",
 		Short: "Reload the local agent's configuration",
 		Long: "Reload the configuration of the agent on this machine, as SIGHUP does, and wait for the result. If the\n" +
-			"agent rejects the configuration, print why and exit with 2. Run it as the agent's user or as root.",
+			"agent rejects the configuration, print why and exit with 2. Run this as the agent's user or as root.",
 		Args: command.CheckArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if dir == "" {

@@ -38,9 +38,9 @@ func Command() *cobra.Command {
 		Long: "Start clusters on loopback, put load on them through the API, and report the results. With --addr,\n" +
 			"measure a running cluster instead: bench creates jobs named bench-… there and deletes them afterwards.\n" +
 			"Ctrl-C stops it and shows the results so far.\n\n" +
-			"A long load of executions is also shown in windows of 10 s: the start delay, the CPU time of agents and\n" +
-			"supervisors for each call, the leader's memory, and new connections. The table has up to 15 windows, and\n" +
-			"JSON has all. The worst window has the worst value of each figure.\n\n" +
+			"A long load of executions is also reported in 10 s windows: the start delay, the CPU time of agents and\n" +
+			"supervisors per call, the leader's memory, and new connections. The table shows up to 15 windows, and\n" +
+			"JSON all of them. The \"worst\" window combines the worst value of each figure.\n\n" +
 			benchHelp(),
 		Example: "  orrery bench lateness\n  orrery bench executions --rate 500 --duration 30s\n" +
 			"  orrery bench burst --call https-post --beside ./orrery-before --rounds 3\n" +
@@ -69,8 +69,8 @@ func Command() *cobra.Command {
 		"path of the orrery program that the members run, to compare releases (default: this one)",
 	)
 	f.StringVar(&flags.beside, "beside", "",
-		"path of another orrery program to measure in turns; shows both, and their ratios")
-	f.IntVar(&flags.rounds, "rounds", 1, "how often to run each measurement; shows the medians")
+		"path of another orrery program to measure alternately; shows both results and their ratios")
+	f.IntVar(&flags.rounds, "rounds", 1, "how many times to run each measurement; shows the medians")
 	f.StringVar(
 		(*string)(&o.Call),
 		"call",
@@ -92,16 +92,16 @@ func Command() *cobra.Command {
 		&o.Archive,
 		"archive",
 		false,
-		"for executions: repeat each load with an archive on a stand-in for S3, and with one that hangs",
+		"for executions: repeat each load with an archive on a fake S3 server, and again with an S3 server that hangs",
 	)
 	f.IntVar(&o.Kills, "kills", 20, "number of leaders to kill or stop")
 	f.IntVar(&o.Idle, "idle", 0, "number of idle jobs in the cluster during failovers")
-	f.IntSliceVar(&o.Jobs, "jobs", []int{1_000, 10_000, 100_000}, "job counts for scale")
+	f.IntSliceVar(&o.Jobs, "jobs", []int{1_000, 10_000, 100_000}, "for scale: numbers of jobs")
 	f.IntVar(
 		&o.Bookings,
 		"bookings",
 		100_000,
-		"number of bookings that wait, for bookings; with those of the load, a cluster holds a million",
+		"for bookings: number of waiting bookings; a cluster holds at most a million, including the load's bookings",
 	)
 	flags.AddTo(cmd, false)
 	cmd.AddCommand(chaosCommand())

@@ -42,13 +42,14 @@ func chaosCommand() *cobra.Command {
 	c := chaosFlags{broken: map[string]*string{}}
 	cmd := &cobra.Command{
 		Use:   "chaos",
-		Short: "Inject faults into a cluster, and count lost, duplicated and late runs",
-		Long: "Break one member at a time while jobs run, and report which due times were lost or duplicated and how\n" +
-			"late the others were. It can break a running Orrery or Dkron cluster, using your commands or Docker;\n" +
-			"without --addr it starts a cluster on loopback.\n\n" +
-			"It prints its plan first, and asks for confirmation on a terminal. It refuses a cluster without a\n" +
-			"quorum and never breaks a member that the quorum needs. On exit, including Ctrl-C, it heals the member\n" +
-			"and deletes its jobs. If it is killed, its jobs expire, and its last line says how to heal the member.",
+		Short: "Inject faults into a cluster, and count lost, duplicated and late executions",
+		Long: "Break one member at a time while jobs run, and report which due times were lost or duplicated and how late\n" +
+			"the others were. With --addr, break a running Orrery or Dkron cluster, using your commands or Docker.\n" +
+			"Otherwise, start a cluster on loopback.\n\n" +
+			"The command prints its plan first. With --addr, it asks for confirmation on a terminal. It refuses a\n" +
+			"cluster without a quorum and never breaks a member that the quorum needs. On exit, including Ctrl-C, it\n" +
+			"heals the member and deletes the test jobs. If the command is killed, the test jobs expire, and the last\n" +
+			"line of output says how to heal the member.",
 		Example: "  orrery bench chaos\n" +
 			"  orrery bench chaos --addr http://s1:8080 --kill 'ssh {{.Member}} sudo systemctl kill -s KILL orrery' \\\n" +
 			"      --heal 'ssh {{.Member}} sudo systemctl start orrery'\n" +

@@ -19,6 +19,6 @@ func Command() *cobra.Command {
 		Args:    command.CheckArgs(cobra.NoArgs),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return runDemo(cmd, port) },
 	}
-	cmd.Flags().IntVar(&port, "port", 8080, "port of the web interface and the API on 127.0.0.1; 0 is any free one, which is also taken if the default is in use")
+	cmd.Flags().IntVar(&port, "port", 8080, "port of the web interface and the API on 127.0.0.1; a free port is chosen for 0, or if the default port is in use")
 	return cmd
 }

@@ -21,7 +21,7 @@ func manualCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "manual [PAGE|WORDS…]",
 		Short: "Read or search the manual",
-		Long: "Print the contents of the manual, a page, or a section. Other words are searched for; if nothing\n" +
+		Long: "Print the manual's table of contents, a page, or a section. Other arguments are search terms; if nothing\n" +
 			"matches, the exit code is 1. This needs neither a cluster nor the internet. Members serve the same\n" +
 			"manual at /ui/manual/.",
 		Example: "  orrery manual how do I skip holidays\n" +
