@@ -28,8 +28,8 @@ func Command() *cobra.Command {
 		oneBookingCommand("get", "Show a booking, up to a week after its execution", (*client.Client).Booking),
 		oneBookingCommand("cancel", "Cancel a booking that is waiting", (*client.Client).CancelBooking),
 		releaseHeld.command(), discardHeld.command())
-	cmd.Long = "Inspect, cancel and retry bookings: the executions that `job run --at` or --key, a call, a file or a\n" +
-		"message asked for."
+	cmd.Long = "Inspect, cancel and retry bookings. A booking is a request for one execution, made by `job run` with\n" +
+		"--at or --key, or by a trigger (a call, file or message)."
 	return cmd
 }
 
@@ -67,8 +67,8 @@ func listCommand() *cobra.Command {
 	})
 	out.AddTo(cmd, true)
 	cmd.Flags().IntVar(&q.Limit, "limit", 50, "maximum number to show")
-	cmd.Flags().BoolVar(&q.Failed, "failed", false, "list those whose last execution has failed or was lost")
-	cmd.Flags().BoolVar(&q.Held, "held", false, "list those that a restore holds")
+	cmd.Flags().BoolVar(&q.Failed, "failed", false, "list the bookings whose last execution failed or was lost")
+	cmd.Flags().BoolVar(&q.Held, "held", false, "list the bookings that are on hold after a restore")
 	return cmd
 }
 
@@ -76,17 +76,17 @@ func retryCommand() *cobra.Command {
 	var failed, wait, yes bool
 	cmd := &cobra.Command{
 		Use:   "retry JOB [KEY…]",
-		Short: "Run bookings again that did not succeed",
-		Long: "Run bookings again, up to a week after their execution, and print the IDs of the new executions. This\n" +
-			"works even if the history no longer has the old ones. Values that were missing in a call or a message\n" +
-			"are read from its body again, with today's definition.",
+		Short: "Retry bookings that did not succeed",
+		Long: "Retry bookings, and print the IDs of the new executions. This works for a week after a booking's\n" +
+			"execution, even if the history no longer has it. Parameters that were missing are read again from the\n" +
+			"body of the call or message, using the job's current definition.",
 		Example:           "  orrery booking retry order --failed\n  orrery booking retry order order-7 -p id=7",
 		Args:              command.CheckArgs(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: complete.FirstName(lookup.JobNames),
 	}
-	values := command.AddValuesFlag(cmd, "value to change")
-	cmd.Flags().BoolVar(&failed, "failed", false, "retry all whose last execution has failed or was lost")
-	cmd.Flags().BoolVar(&wait, "wait", false, "show the output of each, and wait until it ends")
+	values := command.AddValuesFlag(cmd, "new value of a parameter")
+	cmd.Flags().BoolVar(&failed, "failed", false, "retry all bookings whose last execution failed or was lost")
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait for each execution to end, and show its output")
 	prompt.AddYesFlag(cmd, &yes)
 	return connect.WithClient(cmd, func(cmd *cobra.Command, c *client.Client, given []string) (err error) {
 		job, keys := given[0], given[1:]

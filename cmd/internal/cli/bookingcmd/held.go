@@ -17,8 +17,8 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/attention"
 )
 
-const heldHelp = "After a restore, a booking, file or message is held if nobody knows whether it has run. Name a job and\n" +
-	"keys, or use --all for all held bookings of a job, or of all jobs. `booking list JOB --held` lists them."
+const heldHelp = "After a restore, a booking, file or message is put on hold if it may already have run. Name a job and\n" +
+	"keys, or use --all. `booking list JOB --held` lists the held bookings."
 
 // heldAction is one of the two decisions about bookings that a restore has put on hold: to release them so that they
 // run, or to discard them.
@@ -28,8 +28,8 @@ type heldAction struct {
 }
 
 var (
-	releaseHeld = heldAction{"release", "released", "Let bookings run that a restore holds", true}
-	discardHeld = heldAction{"discard", "discarded", "End bookings that a restore holds, without running them", false}
+	releaseHeld = heldAction{"release", "released", "Run bookings that are on hold after a restore", true}
+	discardHeld = heldAction{"discard", "discarded", "Discard bookings that are on hold after a restore", false}
 )
 
 func (a heldAction) command() *cobra.Command {
@@ -65,7 +65,7 @@ func (a heldAction) command() *cobra.Command {
 		}
 		return nil
 	})
-	cmd.Flags().BoolVar(&all, "all", false, "all held bookings of the job or, without one, of all jobs")
+	cmd.Flags().BoolVar(&all, "all", false, "all held bookings of JOB or, without JOB, of all jobs")
 	return cmd
 }
 

@@ -29,13 +29,13 @@ func approveCommand() *cobra.Command {
 	a := approvalAnswer{verb: "Approve", done: "approved", send: (*client.Client).Approve}
 	cmd := a.command(&cobra.Command{
 		Use:   "approve JOB | [JOB] ID",
-		Short: "Let an execution start that waits for an approval",
-		Long: "Show the command, the values and the items of an execution that waits for an approval, and approve it. A\n" +
-			"terminal asks first. If they change meanwhile, nothing is approved. JOB alone selects its only execution\n" +
-			"that waits.",
+		Short: "Approve an execution, so that it can start",
+		Long: "Show the command, values and items of an execution that awaits approval, and approve it. On a terminal,\n" +
+			"you are asked to confirm. If the details change meanwhile, nothing is approved. JOB alone is enough if\n" +
+			"only one of its executions awaits approval.",
 		Example: "  orrery execution approve deploy --note 'tested on staging'\n  orrery execution approve 41 --wait",
 	})
-	cmd.Flags().BoolVar(&a.wait, "wait", false, "show the output and wait until it ends")
+	cmd.Flags().BoolVar(&a.wait, "wait", false, "wait for the execution to end, and show its output")
 	return cmd
 }
 
@@ -43,9 +43,10 @@ func rejectCommand() *cobra.Command {
 	a := approvalAnswer{verb: "Reject", done: "rejected", send: (*client.Client).Reject}
 	return a.command(&cobra.Command{
 		Use:   "reject JOB | [JOB] ID",
-		Short: "End an execution that waits for an approval",
-		Long: "Show an execution that waits for an approval, and reject it. A terminal asks first. JOB alone selects\n" +
-			"its only execution that waits. To ask again, use `execution retry`.",
+		Short: "Reject an execution that awaits approval",
+		Long: "Show an execution that awaits approval, and reject it. On a terminal, you are asked to confirm. JOB\n" +
+			"alone is enough if only one of its executions awaits approval. `execution retry` requests approval\n" +
+			"again.",
 		Example: "  orrery execution reject deploy --note 'not before the weekend'",
 	})
 }
@@ -65,8 +66,8 @@ func (a *approvalAnswer) command(cmd *cobra.Command) *cobra.Command {
 	cmd.ValidArgsFunction = complete.FirstName(lookup.JobNames)
 	f := cmd.Flags()
 	f.StringVar(&a.note, "note", "", "the reason, for the execution and the audit log")
-	f.StringVar(&a.digest, "digest", "", "only if the question still has this digest, as shown by execution get")
-	f.BoolVar(&a.all, "all", false, "all executions of JOB that wait, oldest first")
+	f.StringVar(&a.digest, "digest", "", "refuse unless the approval request still has this digest, as shown by execution get")
+	f.BoolVar(&a.all, "all", false, "all executions of JOB that await approval, oldest first")
 	prompt.AddYesFlag(cmd, &a.yes)
 	cmd.MarkFlagsMutuallyExclusive("all", "digest")
 	return connect.WithClient(cmd, a.run)

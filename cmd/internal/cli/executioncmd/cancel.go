@@ -30,10 +30,10 @@ func cancelCommand() *cobra.Command {
 	cmd := withExecution(&cobra.Command{
 		Use:   "cancel JOB | [JOB] ID",
 		Short: "Cancel an execution, or some of its items",
-		Long: "Cancel an execution. With --item, or the ID of an item such as 17.3, the other items continue, and a retry\n" +
-			"can run the cancelled ones later.\n\n" +
-			"JOB alone selects its only execution that waits or runs. If it has several, they are listed, and none is\n" +
-			"cancelled without --all.",
+		Long: "Cancel an execution. With --item, or an item's ID such as 17.3, cancel only those items; you can retry\n" +
+			"them later.\n\n" +
+			"JOB alone is enough if only one of its executions is waiting or running. If there are several, they are\n" +
+			"listed, and none is cancelled without --all.",
 		Example: "  orrery execution cancel 41\n  orrery execution cancel invoice --item acme\n  orrery execution cancel sync --all",
 	}, find, func(cmd *cobra.Command, c *client.Client, job, id string) error {
 		if all {

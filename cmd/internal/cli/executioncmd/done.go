@@ -21,23 +21,23 @@ func doneCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "done JOB | [JOB] ID",
 		Short: "Mark a failed execution or item as done, and let the chain continue",
-		Long: "Record a success in place of an execution that did not succeed, and print its ID. Nothing runs, but the\n" +
-			"jobs that need a success follow. A warning names each of them that the results do not fit, and the items\n" +
-			"that have never started. About those, a terminal asks first. JOB alone selects its only execution that is\n" +
-			"left undone, and --date chooses among several.\n\n" +
-			"If a job that follows takes a result which the failed attempt has written, give the true value with -p,\n" +
-			"or accept the written one with --yes.\n\n" +
-			"With --item, or the ID of an item such as 41.3, only those items are marked, and `execution retry` runs\n" +
-			"the rest. JOB alone then selects the execution that has left the first of them undone.",
+		Long: "Record a success in place of an execution that did not succeed, and print the new ID. The command does\n" +
+			"not run, but the chain continues. You are warned if the results do not fit a later job, and asked on a\n" +
+			"terminal if some items never started. JOB alone is enough if only one execution has unfinished work;\n" +
+			"otherwise add --date.\n\n" +
+			"If a later job uses a result that the failed attempt wrote, give the correct value with -p, or accept\n" +
+			"the written value with --yes.\n\n" +
+			"With --item, or an item's ID such as 41.3, only those items are marked; `execution retry` runs the rest.\n" +
+			"JOB alone then selects the execution in which the first --item is unfinished.",
 		Example: "  orrery execution done 41 -p rows=0\n  orrery execution done invoice --item acme --skip",
 	}
 	var d doneFlags
-	d.results = command.AddValuesFlag(cmd, "result for the jobs that follow")
+	d.results = command.AddValuesFlag(cmd, "result to pass to later jobs")
 	addItemFlag(cmd, &d.items, "mark")
-	cmd.Flags().BoolVar(&d.skip, "skip", false, "let the items go: the jobs that follow the items skip them too")
-	cmd.Flags().BoolVar(&d.force, "force", false, "do not warn of results that do not fit a job that follows")
+	cmd.Flags().BoolVar(&d.skip, "skip", false, "mark the items as skipped; later jobs that follow the items skip them too")
+	cmd.Flags().BoolVar(&d.force, "force", false, "do not warn if the results do not fit a later job")
 	prompt.AddYesFlag(cmd, &d.yes)
-	cmd.Flags().StringVar(&d.date, "date", "", "with JOB alone: its execution for this date, such as 2027-03-01")
+	cmd.Flags().StringVar(&d.date, "date", "", "with JOB alone: select its execution for this date, such as 2027-03-01")
 	cmd.MarkFlagsMutuallyExclusive("date", "item")
 	return withExecution(cmd, d.find, func(cmd *cobra.Command, c *client.Client, _, id string) error {
 		parts, err := d.mark(cmd, c, id)

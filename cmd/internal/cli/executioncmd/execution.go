@@ -36,8 +36,8 @@ func getCommand() *cobra.Command {
 	cmd := withItem(&cobra.Command{
 		Use:   "get JOB | [JOB] ID",
 		Short: "Show an execution",
-		Long: "Show an execution. JOB alone selects the job's latest execution. Of several items or members, it shows the\n" +
-			"progress and the first that have failed; `execution items` lists them all.",
+		Long: "Show an execution. JOB alone selects the job's latest execution. If it has several items or members,\n" +
+			"show the progress and the first failures; `execution items` lists them all.",
 	}, func(cmd *cobra.Command, c *client.Client, job, id string) error {
 		return output.Show(cmd, out,
 			func(ctx context.Context) (api.Execution, error) { return c.Execution(ctx, job, id) },
@@ -96,7 +96,7 @@ func whyCommand() *cobra.Command {
 	})
 	out.AddTo(cmd, false)
 	cmd.Flags().StringVar(&due, "due", "",
-		"explain this due time: 02:30 is the latest one, 02:30Z in UTC"+timeflag.ZoneHelp("the job's zone"))
+		"explain this due time; 02:30 means the most recent 02:30, and 02:30Z the same in UTC"+timeflag.ZoneHelp("the job's zone"))
 	findChosen = orItem(cmd, byIDOrLatest)
 	cmd.MarkFlagsMutuallyExclusive("due", "item")
 	return cmd
@@ -142,10 +142,10 @@ func releaseCommand() *cobra.Command {
 	cmd := withExecution(&cobra.Command{
 		Use:   "release JOB | [JOB] ID",
 		Short: "Start an execution that waits for other jobs or a pause",
-		Long: "Let an execution start that waits for the jobs in wait_for, for a pause to end or for its job to be\n" +
-			"enabled. It keeps its date, so the date runs once. Overlap and resources still apply, and so does\n" +
-			"anything that holds it later, such as another pause.\n\n" +
-			"JOB alone selects its only execution that waits like this.",
+		Long: "Start an execution that is waiting for the jobs in wait_for, for a pause to end or for its job to be\n" +
+			"enabled. The execution keeps its date, so that date does not run twice. Overlap, resources and any later\n" +
+			"pause still apply.\n\n" +
+			"JOB alone is enough if only one of its executions is waiting for these reasons.",
 	}, byIDOrReleasable, func(cmd *cobra.Command, c *client.Client, job, id string) error {
 		if _, err := c.Release(cmd.Context(), id); err != nil {
 			return err
@@ -153,6 +153,6 @@ func releaseCommand() *cobra.Command {
 		fmt.Fprintf(cmd.ErrOrStderr(), "released execution %s of %s\n", id, job)
 		return await.ShowStarted(cmd, c, job, id, wait)
 	})
-	cmd.Flags().BoolVar(&wait, "wait", false, "show the output and wait until it ends")
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait for the execution to end, and show its output")
 	return cmd
 }

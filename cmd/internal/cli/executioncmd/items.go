@@ -25,7 +25,7 @@ func itemsCommand() *cobra.Command {
 	cmd := withExecution(&cobra.Command{
 		Use:   "items JOB | [JOB] ID",
 		Short: "List the items or members of an execution, failed ones first",
-		Long: "List the items of an execution, or else its members. Failed ones come first. JOB alone selects the job's\n" +
+		Long: "List an execution's items or, if it has none, its members, failures first. JOB alone selects the job's\n" +
 			"latest execution. Other commands take an item's name or position, as in --item acme or --item '#3'.",
 		Example: "  orrery execution items invoice\n  orrery execution items 17 --state failed,lost -o csv",
 	}, byIDOrLatest, func(cmd *cobra.Command, c *client.Client, _, id string) error {
@@ -49,7 +49,7 @@ func itemsCommand() *cobra.Command {
 		return out.WriteCSV(cmd.OutOrStdout(), items)
 	})
 	out.AddTo(cmd, true)
-	cmd.Flags().BoolVar(&wholeRun, "all", false, "for a repair, also those that were done or skipped before it")
+	cmd.Flags().BoolVar(&wholeRun, "all", false, "for a repair, also list the items that were already done or skipped")
 	cmd.Flags().StringVar(
 		&states, "state", "", "filter by state, comma-separated: "+strings.Join(complete.ExecutionStates, ", ")+
 			", not-started, awaited, away, done",
@@ -139,7 +139,7 @@ func withItem(cmd *cobra.Command, run func(cmd *cobra.Command, c *client.Client,
 // orItem adds --item to cmd, and wraps find. If the flag is given, the returned finder yields the ID of the named item
 // instead of the ID of the whole execution.
 func orItem(cmd *cobra.Command, find executionFinder) executionFinder {
-	item := cmd.Flags().String("item", "", "select the item of this `name`, of a job with each")
+	item := cmd.Flags().String("item", "", "select the item of this `name`, for a job with items (each)")
 	return func(ctx context.Context, c *client.Client, names []string) (job, id string, err error) {
 		job, id, err = find(ctx, c, names)
 		if err == nil && cmd.Flags().Changed("item") {

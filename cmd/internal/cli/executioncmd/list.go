@@ -82,7 +82,7 @@ func (l *executionList) addFlags(cmd *cobra.Command, limit int) {
 	f.StringVar(&l.query.Date, "date", "", "filter by the date that they run for, such as 2027-01-31")
 	f.StringVar(&l.query.Key, "key", "", "filter by the key of their booking")
 	f.StringVar(&l.query.By, "by", "", "filter by the person or token that started, booked, retried or marked them")
-	f.StringVar(&l.query.Item, "item", "", "list the item of this `name` in each execution, of jobs with each")
+	f.StringVar(&l.query.Item, "item", "", "list the item of this `name` in each execution, for jobs with items (each)")
 	l.query.Params = command.AddValuesFlag(cmd, "filter by the value of a parameter that is not secret")
 	l.created.AddTo(cmd, "show only executions created")
 }

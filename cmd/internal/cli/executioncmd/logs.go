@@ -25,7 +25,7 @@ func logsCommand() *cobra.Command {
 		Short: "Show the output of an execution",
 		Long: "Show the output of an execution. JOB alone selects the job's latest execution. Files and pipes get the\n" +
 			"exact bytes. On a terminal, colours are shown and other control characters are escaped, as in \\u001b.\n" +
-			"Of an execution with items, it shows one after the other, with their names on stderr.",
+			"If the execution has items, their output is shown in turn, with the item names on stderr.",
 	}
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "follow the output until the execution ends")
 	cmd.Flags().IntVar(&attempt, "attempt", 0, "show only the attempt of this `number`, from 1 (default: the latest)")

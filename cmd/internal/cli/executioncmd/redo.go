@@ -15,14 +15,14 @@ func redoCommand() *cobra.Command {
 	var wait, yes bool
 	cmd := &cobra.Command{
 		Use:   "redo [JOB] ID",
-		Short: "Run a wrong success again, and then the jobs after it",
-		Long: "Run an execution again although it has succeeded, and print the new execution's ID. Unlike `job run`, this\n" +
-			"keeps the date, the values and the results of its parents. It uses today's definition, and runs all items.\n" +
-			"The jobs after it then run again too, and those before it do not. A terminal asks first.",
+		Short: "Rerun a successful execution, and the later jobs of its chain",
+		Long: "Rerun a successful execution with all its items, and print the new ID. Unlike `job run`, this keeps the\n" +
+			"date, the parameters and the parent jobs' results. It uses the job's current definition. The later jobs\n" +
+			"of the chain run again too. On a terminal, you are asked to confirm.",
 		Example: "  orrery execution redo 41\n  orrery execution redo 41 -p rate=2 --wait",
 	}
-	values := command.AddValuesFlag(cmd, "value to change")
-	cmd.Flags().BoolVar(&wait, "wait", false, "show the output and wait until it ends")
+	values := command.AddValuesFlag(cmd, "new value of a parameter")
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait for the execution to end, and show its output")
 	prompt.AddYesFlag(cmd, &yes)
 	return withExecution(cmd, byID, func(cmd *cobra.Command, c *client.Client, job, id string) error {
 		x, err := c.Execution(cmd.Context(), job, id)

@@ -32,12 +32,12 @@ type retryFlags struct {
 }
 
 func (r *retryFlags) addFlags(cmd *cobra.Command) {
-	r.values = command.AddValuesFlag(cmd, "value to change")
+	r.values = command.AddValuesFlag(cmd, "new value of a parameter")
 	cmd.Flags().BoolVar(
 		&r.wait,
 		"wait",
 		false,
-		"show the output and wait until it ends; of several jobs after a success, only the first",
+		"wait for the execution to end, and show its output; if a successful ID retries several later jobs, wait only for the first",
 	)
 	addItemFlag(cmd, &r.items, "retry")
 	prompt.AddYesFlag(cmd, &r.yes)
@@ -65,18 +65,17 @@ func JobRetryCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "retry NAME…",
 		Short: "Retry the latest failure of jobs, and let their chains continue",
-		Long: "Retry the latest execution of each job that failed or was lost, and print the new execution's ID. Unlike\n" +
-			"`job run`, this keeps the date and the parameters, and the jobs that wait for the failed one follow. A\n" +
-			"failure that has stopped a chain comes first. Work that is done, dismissed or under way is not retried.\n" +
-			"If the work may have happened, as after a lost attempt, a terminal asks first, and a script needs --yes.\n" +
-			"For another execution, use `execution retry`.\n\n" +
-			"NAME can be a quoted pattern, such as 'web-*'. Without --all, patterns and --scope choose only jobs whose\n" +
-			"last execution has failed.",
+		Long: "Retry each job's latest failed or lost execution, and print the new ID. Unlike `job run`, this keeps the\n" +
+			"date and the parameters, and the chain continues. A failure that has stopped a chain has priority. Work\n" +
+			"that is done, dismissed or in progress is not retried. If the work may already have run, as after a lost\n" +
+			"attempt, you must confirm on a terminal or pass --yes. To choose the execution, use `execution retry`.\n\n" +
+			"NAME can be a quoted pattern, such as 'web-*'. Without --all, patterns and --scope select only jobs\n" +
+			"whose last execution failed.",
 		Example: "  orrery job retry enrich --wait\n  orrery job retry 'import-*'\n  orrery job retry --scope shop",
 	}
 	verbs.AcceptJobPatterns(cmd)
 	r.addFlags(cmd)
-	all := cmd.Flags().Bool("all", false, "retry every execution that is not done, oldest first")
+	all := cmd.Flags().Bool("all", false, "retry every execution whose work is unfinished, oldest first")
 	cmd.MarkFlagsMutuallyExclusive("all", "param")
 	return connect.WithClient(cmd, func(cmd *cobra.Command, c *client.Client, patterns []string) error {
 		if *all {
@@ -92,14 +91,14 @@ func retryCommand() *cobra.Command {
 	var r retryFlags
 	cmd := &cobra.Command{
 		Use:   "retry JOB | [JOB] ID…",
-		Short: "Run again what failed, and let the chain continue",
-		Long: "Run again what did not succeed, and print the new execution's ID. Of several items or members, only\n" +
-			"those that failed or never started run again. If ID succeeded, the jobs after it that did not are retried. The date\n" +
-			"stays the same, and so do the parameters that -p does not change. The definition is today's, and the jobs\n" +
-			"that need a success follow. JOB alone selects the job's latest failure, as in `job retry`.\n\n" +
-			"If another execution has done the work of ID, a terminal asks first. In a script, it runs again.\n\n" +
-			"With --item, or the ID of an item such as 41.3, only those items run, and only they decide the exit code\n" +
-			"of --wait. JOB alone then selects the execution that has left the first of them undone.",
+		Short: "Retry a failed execution, and let the chain continue",
+		Long: "Retry an execution, and print the new ID. Only the items or members that failed or never started run\n" +
+			"again. If ID succeeded, the later jobs of its chain that did not succeed are retried instead. The retry\n" +
+			"keeps the date and, unless you use -p, the parameters. It uses the job's current definition. JOB alone\n" +
+			"selects the job's latest failure, as in `job retry`.\n\n" +
+			"If another execution has already done the work, you are asked on a terminal; a script repeats the work.\n\n" +
+			"With --item, or an item's ID such as 41.3, only those items run and decide the exit code of --wait. JOB\n" +
+			"alone then selects the execution in which the first --item is unfinished.",
 		Example: "  orrery execution retry 41\n  orrery execution retry 41 -p rows=12\n" +
 			"  orrery execution retry invoice --item acme --wait",
 		Args:              command.CheckArgs(cobra.MinimumNArgs(1)),

@@ -30,20 +30,20 @@ func JobRunCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run NAME",
 		Short: "Run a job now, or book it for later",
-		Long: "Start an execution of a job and print its ID. With --wait, show its output, and exit with 1\n" +
-			"if it fails. If it would repeat work of a failed execution or of its retry, a terminal asks first.\n\n" +
+		Long: "Start an execution of a job and print its ID. With --wait, show its output, and exit with 1 if it fails.\n" +
+			"On a terminal, you are asked before the work of a failed execution or its retry is repeated.\n\n" +
 			"With --at or --key, book the execution instead, and print the booking's key. Each key runs only once, so\n" +
-			"the command is safe to repeat. Before its time, the same key replaces the booking.\n\n" +
-			"With --item, the execution has only those items or members, and so have the jobs after it. If the job's\n" +
-			"list comes from a result or a parameter, they are the list. To repair an earlier execution, use\n" +
-			"`execution retry`.",
+			"the command is safe to repeat. Until the booking is due, reusing its key replaces it.\n\n" +
+			"With --item, the job and the later jobs of its chain run only those items or members. If the item list\n" +
+			"normally comes from a result or a parameter, --item replaces the list. To repair an earlier execution,\n" +
+			"use `execution retry`.",
 		Example: "  orrery job run report -p customer=42 --wait\n" +
 			"  orrery job run remind -p customer=42 --at 2027-03-03T09:00 --key customer-42",
 		Args:              command.CheckArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: complete.Names(lookup.JobNames),
 	}
 	values, f := command.AddValuesFlag(cmd, "value of a parameter"), cmd.Flags()
-	f.BoolVar(&wait, "wait", false, "show the output and wait until it ends")
+	f.BoolVar(&wait, "wait", false, "wait for the execution to end, and show its output")
 	f.StringVar(
 		&date,
 		"date",
@@ -52,8 +52,8 @@ func JobRunCommand() *cobra.Command {
 	)
 	addItemFlag(cmd, &chosen, "run")
 	prompt.AddYesFlag(cmd, &yes)
-	f.StringVar(&at, "at", "", "book it for this time, or after this duration"+timeflag.ZoneHelp("the job's zone"))
-	f.StringVar(&key, "key", "", "book the execution under this key (default: with --at, a new one)")
+	f.StringVar(&at, "at", "", "book the execution for this time, or after this duration"+timeflag.ZoneHelp("the job's zone"))
+	f.StringVar(&key, "key", "", "book the execution under this key (default: with --at, a new key)")
 	return connect.WithClient(cmd, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		switch {
 		case f.Changed("at") && at == "", f.Changed("key") && key == "":

@@ -19,8 +19,8 @@ func unrecordedCommand() *cobra.Command {
 	cmd := connect.WithClient(&cobra.Command{
 		Use:   "unrecorded",
 		Short: "List output in the archive whose execution has no record",
-		Long: "List the attempts whose output is in the archive while their executions are in no list, such as those that\n" +
-			"ran just before a cluster was lost. Read one with `orrery execution logs ID`. Their jobs are not known, so\n" +
+		Long: "List the attempts that have output in the archive but no execution record, for example because they ran\n" +
+			"just before the cluster was lost. `orrery execution logs ID` shows the output. The job is unknown, so\n" +
 			"both commands need the role read in the whole cluster.",
 		Example: "  orrery execution unrecorded --from-id 4700",
 		Args:    command.CheckArgs(cobra.NoArgs),

@@ -27,7 +27,7 @@ func CalendarCommand() *cobra.Command {
 		Use:   "import FILE…",
 		Short: "Convert holiday files to a calendar",
 		Long: "Convert holiday files to one calendar. FILE is iCalendar (.ics), as Google and Outlook export it, a list\n" +
-			"in JSON or CSV, or - for stdin. The definition goes to stdout. What was left out, and the number of days in\n" +
+			"in JSON or CSV, or - for stdin. The definition goes to stdout. Omitted entries, and the number of days in\n" +
 			"each year, go to stderr.",
 		Example: "  orrery calendar import holidays.ics --name holidays > holidays.yml\n" +
 			"  orrery calendar import 2027.json 2028.json --name bavaria --region DE-BY --apply",

@@ -60,12 +60,12 @@ func crontabCommand() *cobra.Command {
 		Short: "Convert crontabs to jobs",
 		Long: "Convert each line of a crontab to a job definition. Definitions go to stdout; anything that needs a\n" +
 			"decision goes to stderr. FILE can be a folder such as /etc/cron.d, or - for stdin.\n\n" +
-			"A job remembers the machine, the user and the command of its line. With --apply, a line that has a job\n" +
-			"updates it, and any other line gets a name that is still free. If an edit leaves a doubt, nothing is applied\n" +
-			"until you add --replace or --add. Before you remove the lines from cron,\n" +
-			"--check shows whether each has an enabled job with the same due times that runs on this machine.\n\n" +
+			"With --apply, a line that was imported before updates its job, matched by machine, user and command. Other\n" +
+			"lines become new jobs. If a match is uncertain, nothing is applied until you add --replace or --add.\n" +
+			"Before you remove the lines from cron, use --check to verify that each line has an enabled job with the\n" +
+			"same due times on this machine.\n\n" +
 			"With --watch, cron keeps running the commands, and the cluster reports late, missed and failed executions.\n" +
-			"To move such a job later, import it again without --watch: it keeps its name and history.",
+			"To move such a job to Orrery later, import it again without --watch: it keeps its name and history.",
 		Example: "  orrery job import crontab /etc/crontab /etc/cron.d --tag host=db1 --prefix db1- --apply\n" +
 			"  orrery job import crontab /etc/crontab /etc/cron.d --check\n" +
 			"  crontab -l | orrery job import crontab - --keys orrery > jobs.yml\n" +
@@ -93,21 +93,21 @@ func crontabCommand() *cobra.Command {
 	flags.addTo(cmd)
 	f := cmd.Flags()
 	f.BoolVar(&isCheck, "check", false, "change nothing, and fail unless the cluster runs each line on this machine at the same times")
-	f.BoolVar(&o.replace, "replace", false, "with --apply: let changed lines replace the jobs that a refusal names; with --job, undo all edits")
-	f.BoolVar(&o.add, "add", false, "with --apply: make new jobs of lines that only resemble a job")
+	f.BoolVar(&o.replace, "replace", false, "with --apply: let changed lines overwrite the jobs that they conflict with; with --job, also undo all edits made in Orrery")
+	f.BoolVar(&o.add, "add", false, "with --apply: create new jobs for lines that resemble an existing job but do not match it")
 	cmd.MarkFlagsMutuallyExclusive("replace", "add")
 	f.StringVar(&o.userColumn, "user-column", "", "whether lines have a user column: yes or no (default: detected)")
 	f.StringVar(&o.zone, "timezone", "", "time zone of the crontab (default: this machine's)")
 	addTagFlag(cmd, &o.tags)
 	f.StringVar(
-		&o.prefix, "prefix", "", "start of new job names, such as db1-, to tell the jobs of several machines apart",
+		&o.prefix, "prefix", "", "prefix for new job names, such as db1-, to tell the jobs of several machines apart",
 	)
 	f.StringVar(&o.machine, "machine", "", "`name` of the machine that the crontabs are from (default: this one)")
 	f.StringVar(&o.mailTo, "mail-to", "", "`address` that gets the output of lines without MAILTO (default: their user)")
 	f.StringSliceVar(&o.only, "job", nil, "import or check only the job of this name; repeatable")
 	command.CompleteFlag(cmd, "job") // offer nothing: the cluster does not have these jobs yet
 	f.StringVar(
-		&o.watch, "watch", "", "leave the jobs with cron, and write crontabs that report their executions into this `folder`",
+		&o.watch, "watch", "", "let cron keep running the jobs; write crontabs to this `folder` that report each execution to Orrery",
 	)
 	f.StringVar(&o.ping, "ping", "", "with --watch: `URL` that the crontabs report to, ending in /ping/KEY")
 	for _, other := range []string{"apply", "watch"} {

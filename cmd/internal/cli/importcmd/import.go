@@ -94,7 +94,7 @@ type importFlags struct {
 
 func (f *importFlags) addTo(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.apply, "apply", false,
-		"apply the definitions to the cluster instead of printing them; existing ones keep what the files cannot say")
+		"apply the definitions to the cluster instead of printing them; existing definitions keep the settings that the imported format lacks")
 	definitions.AddKeysFlag(cmd)
 	cmd.Flags().StringVarP(&f.format, "output", "o", "yaml", "output format: yaml or json")
 }

@@ -55,7 +55,7 @@ func kubernetesCommand(namespaceTag string) *cobra.Command {
 		Use:   "kubernetes FILE…",
 		Short: "Convert Kubernetes CronJobs to jobs that run as pods",
 		Long: "Convert CronJobs to jobs with the executor kubernetes. FILE has manifests in YAML or JSON, and can be a\n" +
-			"folder, or - for stdin. Definitions go to stdout. What differs goes to stderr, followed by the commands\n" +
+			"folder, or - for stdin. Definitions go to stdout. Differences go to stderr, followed by the commands\n" +
 			"that suspend the CronJobs. The import itself does not contact Kubernetes.",
 		Example: "  kubectl get cronjobs -n jobs -o yaml | orrery job import kubernetes - > jobs.yml\n" +
 			"  orrery job import kubernetes manifests/ --prefix shop- > jobs.yml",
@@ -76,7 +76,7 @@ func kubernetesCommand(namespaceTag string) *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&i.zone, "timezone", "", "time zone of CronJobs that name none (default: UTC)")
 	addTagFlag(cmd, &i.tags)
-	f.StringVar(&i.prefix, "prefix", "", "start of the job names, such as shop-")
+	f.StringVar(&i.prefix, "prefix", "", "prefix for job names, such as shop-")
 	return cmd
 }
 

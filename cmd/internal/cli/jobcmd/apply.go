@@ -34,11 +34,11 @@ func applyCommand() *cobra.Command {
 			"      name: backup\n" +
 			"      schedule: \"@daily\"\n" +
 			"      command: ./backup.sh\n\n" +
-			"A definition with the key `calendar`, `pause` or `resource` can stand wherever a job can. These are\n" +
-			"written first, and never pruned. apply lists the due times that they move or hold back.\n\n" +
+			"A file can also hold definitions with the key `calendar`, `pause` or `resource`. They are written\n" +
+			"before the jobs, and never pruned. apply lists the due times that they move or hold back.\n\n" +
 			"--scope puts the jobs into a scope. --prune deletes the jobs of that scope\n" +
 			"that the files do not define; without --scope, it deletes only jobs that have no scope. apply lists\n" +
-			"what it will delete, also of a job's history, and asks for confirmation on a terminal.",
+			"what it will delete, including job history, and asks for confirmation on a terminal.",
 		Example: "  orrery job apply -f backup.yml\n  orrery job apply -f jobs/ --scope shop --prune",
 		Args:    command.NoArgs("did you mean -f %s?"),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {

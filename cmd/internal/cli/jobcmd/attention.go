@@ -29,12 +29,12 @@ func acknowledgeCommand() *cobra.Command {
 	var withdraw bool
 	cmd := verbs.ForEachJob(&cobra.Command{
 		Use:   "acknowledge NAME…",
-		Short: "Say that somebody knows of a job's problems",
-		Long: "Acknowledge what a job needs attention for. It then no longer counts in `status` and in alerts, and is\n" +
-			"shown with your name and note. That ends when the problem is cured, and a new problem is shown at once.\n" +
-			"One that continues, and work that is still owed, is shown again after a day.\n\n" +
-			"With --for, it covers all problems of the same kinds for that long, even if the job succeeds in between.\n" +
-			"Nothing changes about what runs. To let work go for good, use `job dismiss`.",
+		Short: "Silence a job's known problems in status and alerts",
+		Long: "Acknowledge a job's problems. They are shown with your name and note, and no longer count in `status`\n" +
+			"and alerts. New problems still count. A problem that continues, or work that is still owed, counts again\n" +
+			"after a day.\n\n" +
+			"--for silences all problems of the same kinds for that long, even if the job succeeds in between. The\n" +
+			"job runs as usual. To give up unfinished work for good, use `job dismiss`.",
 		Example: "  orrery job acknowledge price-feed --note 'the supplier is down, ticket 4711' --for 72h",
 	}, func(cmd *cobra.Command, c *client.Client, name string) error {
 		if withdraw {
@@ -63,8 +63,8 @@ func acknowledgeCommand() *cobra.Command {
 		}
 		return err
 	})
-	cmd.Flags().StringVar(&note, "note", "", "what the others should know, such as a ticket")
-	cmd.Flags().Var((*timeflag.Duration)(&span), "for", "how long it lasts, even if the job succeeds")
+	cmd.Flags().StringVar(&note, "note", "", "note for your colleagues, such as a ticket number")
+	cmd.Flags().Var((*timeflag.Duration)(&span), "for", "how long the acknowledgement lasts, even if the job succeeds")
 	cmd.Flags().BoolVar(&withdraw, "undo", false, "remove the acknowledgement")
 	cmd.MarkFlagsMutuallyExclusive("undo", "note")
 	cmd.MarkFlagsMutuallyExclusive("undo", "for")
@@ -75,10 +75,10 @@ func attentionCommand() *cobra.Command {
 	var out output.Flags
 	cmd := connect.WithClient(&cobra.Command{
 		Use:   "attention [NAME]",
-		Short: "List the work that is not done, and other problems of jobs",
-		Long: "List each reason why a job needs attention, with its cause and its cure. An execution for its own date\n" +
-			"or with its own values has its own row, until it has succeeded or is dismissed. Without NAME, each job\n" +
-			"shows its latest 20 executions at most.",
+		Short: "List unfinished work and other problems of jobs",
+		Long: "List why jobs need attention, with the cause and the fix. Work that no later execution makes up for,\n" +
+			"such as one customer's invoice, has its own row until it succeeds or is dismissed. Without NAME, at most\n" +
+			"the latest 20 executions of each job are listed.",
 		Example:           "  orrery job attention\n  orrery job attention invoice -o json",
 		Args:              command.CheckArgs(cobra.MaximumNArgs(1)),
 		ValidArgsFunction: complete.FirstName(lookup.JobNames),
@@ -124,11 +124,11 @@ func dismissCommand() *cobra.Command {
 	var all bool
 	cmd := verbs.ForEachJob(&cobra.Command{
 		Use:   "dismiss NAME…",
-		Short: "Let work go that is no longer needed",
-		Long: "Say that an execution which failed, was missed or is late need not be done. It no longer needs\n" +
-			"attention, nor do the jobs that are stranded behind it. Nothing runs, and it can still be retried. If\n" +
-			"the work was done by hand and its chain should continue, use `execution done` instead.\n\n" +
-			"If the job has left several executions undone, choose with --execution, --date or --all.",
+		Short: "Give up unfinished work that is no longer needed",
+		Long: "Declare that a failed, missed or late execution is no longer needed. The execution and the jobs stranded\n" +
+			"behind it stop needing attention. Nothing runs, and you can still retry it. If you did the work by hand\n" +
+			"and the chain should continue, use `execution done` instead.\n\n" +
+			"If several executions have unfinished work, choose with --execution, --date or --all.",
 		Example: "  orrery job dismiss invoice --execution 41 --note 'the account is closed'",
 	}, func(cmd *cobra.Command, c *client.Client, name string) error {
 		before, err := c.Attention(cmd.Context(), name)
@@ -147,9 +147,9 @@ func dismissCommand() *cobra.Command {
 		fmt.Fprintf(cmd.OutOrStdout(), "%s: dismissed %d; %s left undone\n", name, max(1, had-has), printer.Plural(has, "run"))
 		return nil
 	})
-	cmd.Flags().StringVar(&request.Execution, "execution", "", "only the work of this `ID`")
-	cmd.Flags().StringVar(&request.Date, "date", "", "only the work for this date, such as 2027-03-01")
-	cmd.Flags().BoolVar(&all, "all", false, "all undone work of the job")
+	cmd.Flags().StringVar(&request.Execution, "execution", "", "dismiss only the execution with this `ID`")
+	cmd.Flags().StringVar(&request.Date, "date", "", "dismiss only the work for this date, such as 2027-03-01")
+	cmd.Flags().BoolVar(&all, "all", false, "dismiss all unfinished work of the job")
 	cmd.Flags().StringVar(&request.Note, "note", "", "the reason, for the audit log")
 	cmd.MarkFlagsMutuallyExclusive("all", "execution")
 	cmd.MarkFlagsMutuallyExclusive("all", "date")

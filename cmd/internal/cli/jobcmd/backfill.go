@@ -34,10 +34,9 @@ func backfillCommand() *cobra.Command {
 	cmd := connect.WithClient(&cobra.Command{
 		Use:   "backfill NAME…",
 		Short: "Run jobs for past dates",
-		Long: "Run jobs for each of their due times from one date to another, oldest first. Regular executions go\n" +
-			"first, and jobs with `needs` follow as usual. NAME can be a quoted pattern. Without --from and --to,\n" +
-			"show the progress of each job's latest backfill, with the jobs that follow and the dates that did not\n" +
-			"succeed.",
+		Long: "Run jobs for each due time between two dates, oldest first. Regular executions have priority, and\n" +
+			"dependent jobs (`needs`) run as usual. NAME can be a quoted pattern. Without --from and --to, show the\n" +
+			"progress of each job's latest backfill, including dependent jobs and the dates that did not succeed.",
 		Example: "  orrery job backfill ledger --from 2027-03-01 --to 2027-03-14 --wait\n" +
 			"  orrery job backfill 'import-*' report --from 2027-03-01 --to 2027-03-14 --dry-run\n" +
 			"  orrery job backfill ledger --failed --wait\n" +
@@ -116,13 +115,13 @@ func backfillCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&b.From, "from", "", "first date in the job's zone, such as 2027-03-01")
 	f.StringVar(&b.To, "to", "", "last date, included")
-	f.IntVar(&b.Parallel, "parallel", 1, "executions of each job at a time; more than 1 needs overlap: allow")
+	f.IntVar(&b.Parallel, "parallel", 1, "concurrent executions per job; more than 1 needs overlap: allow")
 	f.BoolVar(&b.LatestFirst, "latest-first", false, "begin with the last date")
 	f.BoolVar(
 		&b.Failed,
 		"failed",
 		false,
-		"repair what did not succeed in the latest backfill and is still undone; -p corrects its values",
+		"retry the remaining failures of the latest backfill; -p corrects their parameters",
 	)
 	f.BoolVar(&missing, "missing", false, "run only the due times that have never run; for a single job")
 	f.BoolVar(&b.StopOnFailure, "stop-on-failure", false, "cancel the executions that have not started as soon as one fails")
@@ -131,7 +130,7 @@ func backfillCommand() *cobra.Command {
 		&wait,
 		"wait",
 		false,
-		"show the progress until all executions and the jobs after them have ended, and exit with 1 unless all succeeded",
+		"show the progress until all executions and their dependent jobs have ended, and exit with 1 unless all succeeded",
 	)
 	f.BoolVar(&cancel, "cancel", false, "cancel the executions that have not started, of all jobs in the same backfill")
 	f.BoolVar(&running, "running", false, "with --cancel: also cancel the executions in progress")

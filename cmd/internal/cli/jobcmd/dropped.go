@@ -22,10 +22,10 @@ func droppedCommand() *cobra.Command {
 	var dismiss bool
 	cmd := connect.WithClient(&cobra.Command{
 		Use:   "dropped [NAME]",
-		Short: "List confirmed writes that an upgrade has dropped",
-		Long: "`orrery status` reports if an upgrade has dropped confirmed writes of jobs. List these jobs,\n" +
-			"or print the dropped definition of one, for `orrery job apply -f -`. A job leaves the list when it is\n" +
-			"written or deleted.",
+		Short: "List saved changes to jobs that were lost in an upgrade",
+		Long: "List the jobs whose saved changes were lost in an upgrade, as reported by `orrery status`. With NAME,\n" +
+			"print the lost definition, for `orrery job apply -f -`. A job leaves the list when it is saved again or\n" +
+			"deleted.",
 		Args: command.CheckArgs(cobra.MaximumNArgs(1)),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		switch {

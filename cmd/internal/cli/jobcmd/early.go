@@ -19,9 +19,9 @@ func rerunEarlyCommand() *cobra.Command {
 	var all bool
 	cmd := connect.WithClient(&cobra.Command{
 		Use:   "rerun-early NAME… | --all",
-		Short: "Repeat executions that came early because the clocks were ahead",
-		Long: "Repeat the executions that `orrery status` reports as early. Due times that are still ahead fire again\n" +
-			"when they come. Those that have passed run now, as a backfill of up to the latest 512.",
+		Short: "Repeat executions that ran early because the clocks were ahead",
+		Long: "Repeat the executions that `orrery status` reports as early. Future due times fire again on schedule.\n" +
+			"Past due times run now, as a backfill of at most the latest 512.",
 		Example:           "  orrery job rerun-early billing\n  orrery job rerun-early --all",
 		ValidArgsFunction: complete.Names(lookup.JobNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
@@ -57,7 +57,7 @@ func rerunEarlyCommand() *cobra.Command {
 		return failed
 	})
 	cmd.Flags().BoolVar(&all, "all", false, "repeat the early executions of all jobs")
-	connect.AddScopeFlag(cmd, "with --all: only of the jobs of this scope")
+	connect.AddScopeFlag(cmd, "with --all: only the jobs of this scope")
 	return cmd
 }
 

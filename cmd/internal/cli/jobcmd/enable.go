@@ -57,11 +57,10 @@ func disableCommand() *cobra.Command {
 		Use:   "disable NAME…",
 		Short: "Disable jobs",
 		Long: "Disable jobs, so that they are no longer scheduled. Running executions finish, and the jobs can\n" +
-			"still be run manually. Disabled jobs are left unchanged. NAME can be a quoted pattern, such as\n" +
-			"'web-*'.\n\n" +
+			"still be run manually. NAME can be a quoted pattern, such as 'web-*'.\n\n" +
 			"`job apply` enables a job again unless its definition says `disabled: true`.\n\n" +
 			"--until creates a pause instead, which skips the job's due times and ends by itself. `job apply`\n" +
-			"leaves it alone, and `orrery resume` ends it early.",
+			"does not affect the pause, and `orrery resume` ends it early.",
 		Example: "  orrery job disable backup\n  orrery job disable 'web-*' --until 2027-01-31T08:00\n  orrery job disable backup --until 3d",
 	}, func(cmd *cobra.Command, c *client.Client, name string) error {
 		if cmd.Flags().Changed("until") {

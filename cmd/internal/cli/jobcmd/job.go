@@ -43,10 +43,10 @@ func deleteCommand() *cobra.Command {
 func renameCommand() *cobra.Command {
 	return connect.WithClient(&cobra.Command{
 		Use:   "rename NAME NEW",
-		Short: "Give a job another name, and keep its history",
-		Long: "Give a job another name. It keeps its history, versions, bookings and executions. The jobs that depend\n" +
-			"on it and the pauses that list it get the new name too, so you need the role write for them. Change the\n" +
-			"name in your files as well, and in the URLs of pings and calls.",
+		Short: "Rename a job, and keep its history",
+		Long: "Rename a job. It keeps its history, versions, bookings and executions. Dependent jobs and pauses that\n" +
+			"name the job are updated, so you need the role write for them too. Change the name yourself in your\n" +
+			"files, and in the URLs of pings and calls.",
 		Example:           "  orrery job rename backup db-backup",
 		Args:              command.CheckArgs(cobra.ExactArgs(2)),
 		ValidArgsFunction: complete.FirstName(lookup.JobNames),
@@ -61,11 +61,10 @@ func detachCommand() *cobra.Command {
 	var yes bool
 	cmd := connect.WithClient(&cobra.Command{
 		Use:   "detach NAME",
-		Short: "End the dependencies of other scopes' jobs on a job",
-		Long: "End the dependencies of other scopes' jobs on a job, so that they no longer get its results and it can\n" +
-			"be deleted. Each loses it from needs and wait_for, and is disabled unless any of its other needs\n" +
-			"suffices. Both scopes get a row in their audit logs. A scope that may still read the job can depend on\n" +
-			"it again.",
+		Short: "Stop jobs in other scopes from depending on a job",
+		Long: "Remove NAME from the needs and wait_for of jobs in other scopes, so that they no longer get its results\n" +
+			"and NAME can be deleted. These jobs are disabled, unless they have `join: any` and another parent. Both\n" +
+			"scopes' audit logs record the change. A scope that may still read NAME can depend on it again.",
 		Example:           "  orrery job detach shop-export --from billing",
 		Args:              command.CheckArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: complete.FirstName(lookup.JobNames),

@@ -46,7 +46,7 @@ func listCommand() *cobra.Command {
 	f.StringVarP(&q.Text, "query", "q", "", "filter by text in the name or display name")
 	_ = f.MarkHidden("query") // kept for existing scripts; --search covers more fields
 	f.StringVar(&q.Search, "search", "", "filter by text in the name, display name, owner or command; ignores case")
-	f.StringVar(&q.Status, "status", "", "filter by attention (it needs that) or acknowledged, or by the last execution: succeeded, failed, cancelled, untriggered, unplaced (no member could run it), or early (a clock was ahead)")
+	f.StringVar(&q.Status, "status", "", "filter by status: attention (needs attention), acknowledged, or, for the last execution, succeeded, failed, cancelled, untriggered, unplaced (no member could run it), or early (a clock was ahead)")
 	f.StringVar(&q.Disabled, "disabled", "", "filter by whether the job is disabled: true or false")
 	f.StringToStringVar(&q.Metadata, "metadata", nil, "filter by metadata key=value; repeatable")
 	_ = f.MarkHidden("metadata") // kept for existing scripts; metadata is Dkron's name for labels
@@ -128,8 +128,8 @@ func getCommand() *cobra.Command {
 	cmd := connect.WithClient(&cobra.Command{
 		Use:   "get NAME",
 		Short: "Show a job",
-		Long: "Show a job. A terminal gets its state and its definition, without the keys that are not set. Files, pipes\n" +
-			"and --output get every field of the API; for only the definition there, use `job export NAME`.",
+		Long: "Show a job. On a terminal, print its state and the keys that its definition sets. With --output, or to a\n" +
+			"file or pipe, print every field of the API. For only the definition, use `job export NAME`.",
 		Args:              command.CheckArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: complete.Names(lookup.JobNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {

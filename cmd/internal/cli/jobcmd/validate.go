@@ -25,9 +25,9 @@ func validateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "validate -f FILE",
 		Short: "Check definitions without a cluster, and show when the jobs would run",
-		Long: "Check definitions without a cluster, and show when the jobs would run. To also check that the jobs\n" +
-			"they refer to exist, that a member offers their executor and that the keys of their calls can verify,\n" +
-			"use `job plan`.",
+		Long: "Check definitions without a cluster, and show when the jobs would run. `job plan` also checks that\n" +
+			"referenced jobs exist, that a member offers each executor, and that the secrets for verifying calls\n" +
+			"are usable.",
 		Args: command.NoArgs("did you mean -f %s?"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			all, err := definitions.Read(cmd.InOrStdin(), files)

@@ -113,8 +113,8 @@ func restoreCommand() *cobra.Command {
 	cmd := connect.WithClient(&cobra.Command{
 		Use:   "restore NAME VERSION",
 		Short: "Restore an earlier version of a job",
-		Long: "Restore an earlier version of a job. `job versions` lists them. This creates a new version, so it\n" +
-			"can be undone in the same way.",
+		Long: "Restore an earlier version of a job, as listed by `job versions`. This creates a new version, so\n" +
+			"you can undo it in the same way.",
 		Args:              command.CheckArgs(cobra.ExactArgs(2)),
 		ValidArgsFunction: complete.FirstName(lookup.JobNames),
 	}, func(cmd *cobra.Command, c *client.Client, given []string) error {

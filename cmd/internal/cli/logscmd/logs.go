@@ -54,7 +54,7 @@ func Command() *cobra.Command {
 			"also matches former names, and deleted jobs in the archive.\n" +
 			"For the exact output of one execution, use `orrery execution logs`.\n\n" +
 			"--grep shows only the lines that match. It searches all attempts of the latest 1000 executions, on the\n" +
-			"members that have their output. Warnings on stderr say what the answer lacks: executions or output that\n" +
+			"members that have their output. Warnings on stderr say what was not searched: executions or output that\n" +
 			"are no longer kept, or a member that does not respond.",
 		ValidArgsFunction: complete.Names(lookup.JobNames),
 		Example:           "  orrery logs -f\n  orrery logs -f 'backup-*'\n  orrery logs --failed --since 12h\n  orrery logs billing --since 7d --grep 'ERROR|timeout' --ids",
@@ -80,13 +80,13 @@ func Command() *cobra.Command {
 		&flags.limit,
 		"limit",
 		0,
-		"number of executions, from the latest; the default is 10, or 1000 with a period or --grep",
+		"number of most recent executions; the default is 10, or 1000 with a time range or --grep",
 	)
 	f.StringVar(&flags.text, "grep", "", "show only the lines that match this regular `expression`")
 	f.BoolVarP(&flags.ignoreCase, "ignore-case", "i", false, "with --grep: ignore case")
 	f.BoolVar(&flags.failed, "failed", false,
-		"show only executions that failed or were lost; with -f, as soon as they do")
-	f.StringVar(&flags.item, "item", "", "show only the item of this `name`, of jobs with each")
+		"show only executions that failed or were lost; with -f, as soon as they fail")
+	f.StringVar(&flags.item, "item", "", "show only the item of this `name`, for jobs with items (each)")
 	f.IntVarP(
 		&flags.tail,
 		"tail",

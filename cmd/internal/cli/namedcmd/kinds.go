@@ -41,7 +41,7 @@ func (k namedKind) commands() []*cobra.Command {
 	list := func(c *client.Client, ctx context.Context) ([]api.NamedView, error) { return c.ListNamed(ctx, k.name) }
 	all := verbs.List("list", "List "+k.name+"s", true, list, k.table)
 	if k.name != api.KindScope {
-		connect.AddScopeFlag(all, "list only those that apply to this scope")
+		connect.AddScopeFlag(all, "list only the "+k.name+"s that apply to this scope")
 	}
 	return []*cobra.Command{all, k.getCommand(), k.versionsCommand(), k.deleteCommand()}
 }
@@ -169,7 +169,7 @@ func scopeTable(all []api.NamedView) printer.Table {
 // ScopeCommand returns `orrery scope` with its subcommands.
 func ScopeCommand() *cobra.Command {
 	cmd := command.Group("scope", "Manage scopes, which keep teams apart", scopeKind.commands()...)
-	cmd.Long = "Manage scopes: where and as whom their jobs run, and who may see, run and change them. `job apply`\n" +
-		"creates and updates them. A scope cannot be deleted while anything belongs to it."
+	cmd.Long = "Manage scopes. A scope is a group of jobs, and sets where and as which user they run, and who may see,\n" +
+		"run and change them. `job apply` creates and updates scopes. Only an empty scope can be deleted."
 	return cmd
 }

@@ -34,7 +34,7 @@ func PauseCommand() *cobra.Command {
 		Short: "Pause scheduling, or plan maintenance windows",
 		Long: "Pause scheduling in the whole cluster until `orrery resume`. Running executions finish, and jobs can\n" +
 			"still be run manually. Each job's misfire policy decides what happens to the due times it missed.\n" +
-			"On a terminal, it asks first.\n\n" +
+			"On a terminal, you are asked to confirm.\n\n" +
 			"For a pause that ends by itself, repeats, or covers only some jobs or members, use `pause set`.\n\n" +
 			"With --writes, scheduling continues, but jobs cannot be created or changed. They can still be deleted,\n" +
 			"enabled, disabled and run manually.",
@@ -143,11 +143,11 @@ func pauseSetCommand() *cobra.Command {
 	out.AddTo(cmd, false)
 	f := cmd.Flags()
 	inZone := timeflag.ZoneHelp("the zone of --timezone")
-	f.StringVar(&from, "from", "", "when it begins"+inZone+" (default: now; a pause that is in force keeps its start)")
-	f.StringVar(&until, "until", "", "when it ends"+inZone)
-	f.Var((*timeflag.Duration)(&p.For), "for", "how long it lasts, such as 30m or 2d")
+	f.StringVar(&from, "from", "", "start of the pause"+inZone+" (default: now; an active pause keeps its start)")
+	f.StringVar(&until, "until", "", "end of the pause"+inZone)
+	f.Var((*timeflag.Duration)(&p.For), "for", "length of the pause, such as 30m or 2d")
 	f.Lookup("for").DefValue = ""
-	f.StringVar(&p.Schedule, "schedule", "", "repeat it at the due times of this schedule; needs --for")
+	f.StringVar(&p.Schedule, "schedule", "", "repeat the pause at the due times of this schedule; needs --for")
 	f.StringVar(&p.Timezone, "timezone", "", "time zone of --schedule, --from and --until (default: the cluster's)")
 	f.StringSliceVar((*[]string)(&p.Jobs), "jobs", nil, "pause only these jobs: names or patterns, comma-separated")
 	f.StringVar(&p.Scope, "scope", "", "pause only the jobs of this scope")
@@ -162,10 +162,10 @@ func pauseSetCommand() *cobra.Command {
 		&p.Holds,
 		"holds",
 		"",
-		"all: also executions that have not started; due: only due times and bookings, so chains continue (default: all)",
+		"what to hold back: due (due times and bookings; chains continue), or all, which adds waiting executions (default: all)",
 	)
 	command.CompleteFlag(cmd, "holds", "all", "due")
-	f.BoolVar(&dryRun, "dry-run", false, "show what it would hold back, and change nothing")
+	f.BoolVar(&dryRun, "dry-run", false, "show what the pause would hold back, and change nothing")
 	missedFlag(cmd, &p.Missed, "each job's misfire policy")
 	_ = cmd.RegisterFlagCompletionFunc("jobs", complete.List(complete.Names(lookup.JobNames)))
 	return cmd
@@ -209,8 +209,8 @@ func ResumeCommand() *cobra.Command {
 	cmd := connect.WithClient(&cobra.Command{
 		Use:   "resume [NAME]",
 		Short: "End a pause, and choose what happens to the missed due times",
-		Long: "End the pause NAME, or the one that `orrery pause` began. A pause that repeats comes again at its next\n" +
-			"time. resume lists the due times that were missed and, on a terminal, asks which of them to run.",
+		Long: "End the pause NAME or, without NAME, the cluster-wide `orrery pause`. A repeating pause starts again at\n" +
+			"its next time. resume lists the missed due times and, on a terminal, asks which of them to run.",
 		Example:           "  orrery resume\n  orrery resume deploy --dry-run\n  orrery resume deploy --missed skip",
 		Args:              command.CheckArgs(cobra.MaximumNArgs(1)),
 		ValidArgsFunction: complete.FirstName(pauseKind.names),
@@ -253,7 +253,7 @@ func ResumeCommand() *cobra.Command {
 		return resume(cmd, c, name, missed)
 	})
 	out.AddTo(cmd, false)
-	missedFlag(cmd, &missed, "as the pause or the job says")
+	missedFlag(cmd, &missed, "the pause's setting, or else the job's")
 	prompt.AddYesFlag(cmd, &yes)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what was missed, and change nothing")
 	cmd.Flags().BoolVar(&writes, "writes", false, "allow changes to jobs again")

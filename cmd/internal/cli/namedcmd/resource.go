@@ -27,7 +27,7 @@ func ResourceCommand() *cobra.Command {
 		append(resourceKind.commands(), resourceSetCommand(), resourceQueueCommand())...,
 	)
 	cmd.Long = "Manage the cluster's resources: locks, pools and licences, which jobs ask for under `uses`. `job apply`\n" +
-		"accepts them too. A resource that is in use cannot be deleted."
+		"can define resources too. A resource that is in use cannot be deleted."
 	return cmd
 }
 
@@ -36,7 +36,7 @@ func resourceSetCommand() *cobra.Command {
 	cmd := connect.WithClient(&cobra.Command{
 		Use:               "set NAME CAPACITY",
 		Short:             "Create a resource, or change its capacity",
-		Long:              "Create a resource, or change its capacity. A capacity of 1 is a lock, and 0 holds back all jobs that use it.\nIt warns if no job uses the resource.",
+		Long:              "Create a resource, or change its capacity. A capacity of 1 is a lock, and 0 holds back all jobs that use it.\nYou get a warning if no job uses the resource.",
 		Args:              command.CheckArgs(cobra.ExactArgs(2)),
 		ValidArgsFunction: complete.FirstName(resourceKind.names),
 	}, func(cmd *cobra.Command, c *client.Client, given []string) error {
@@ -56,7 +56,7 @@ func resourceSetCommand() *cobra.Command {
 		&scope,
 		"scope",
 		"",
-		"the scope whose jobs alone may use it, or * for all; default: the one it has, or else yours",
+		"restrict the resource to jobs of this scope, or * for all (default: its current scope, or else yours)",
 	)
 	return cmd
 }

@@ -30,7 +30,7 @@ func (c *changeFlags) addFlags(cmd *cobra.Command) {
 	f.StringSliceVar(&c.with, "with", nil, "file or folder of changed or new jobs, calendars, pauses and resources: compare the day with and without them; repeatable")
 	f.StringSliceVar(&c.without, "without", nil, "member to remove: compare the day with and without it; repeatable")
 	f.StringArrayVar(&c.faults, "fault", nil, "fault to inject, such as '02:10 power-loss db1 for 30m' (leader names the current leader); also partition, pause, crash, leave, join, slow-runs and rolling-restart; repeatable")
-	f.StringArrayVar(&c.backfills, "backfill", nil, "backfill to start with the day, such as 'import,report 2027-03-01..2027-03-14 parallel 4 latest-first': compare the day with and without it; repeatable")
+	f.StringArrayVar(&c.backfills, "backfill", nil, "backfill to start when the day begins, such as 'import,report 2027-03-01..2027-03-14 parallel 4 latest-first': compare the day with and without it; repeatable")
 	_ = cmd.MarkFlagFilename("with", "yml", "yaml", "json")
 }
 

@@ -79,7 +79,7 @@ func (r *rehearseFlags) addFlags(cmd *cobra.Command) {
 	r.changes.addFlags(cmd)
 	f := cmd.Flags()
 	f.BoolVar(
-		&r.remote, "remote", false, "let the member rehearse, up to 7d, so that a token that can only read is enough",
+		&r.remote, "remote", false, "run the simulation on the member, for at most 7d; needs only the role read",
 	)
 	f.StringVar(&r.scope, "scope", "", "report only the jobs of this scope; the others still take slots and resources")
 	f.BoolVar(&r.suggesting, "suggest", false, "print definitions with better start times for jobs that may be moved")
@@ -91,7 +91,7 @@ func (r *rehearseFlags) addFlags(cmd *cobra.Command) {
 	f.StringVar(&r.start, "from", "00:00", "start time on that day, in the zone of --timezone")
 	f.Var((*timeflag.Duration)(&r.length), "for", "length of the rehearsal, such as 8h or 7d; at most 366d")
 	f.DurationVar(&r.late, "late", time.Minute, "delay after which an execution counts as late")
-	f.IntVar(&r.seeds, "seeds", 1, "number of rehearsals with different random durations; the median one is shown")
+	f.IntVar(&r.seeds, "seeds", 1, "number of rehearsals with different random durations; the median is shown")
 }
 
 var rehearseFormats = []string{"table", "json", "yaml", "svg", "html"}

@@ -58,7 +58,7 @@ func (s *sourceFlags) addFlags(cmd *cobra.Command) {
 	definitions.AddFileFlag(cmd, &s.files)
 	f := cmd.Flags()
 	f.StringVar(&s.snapshot, "snapshot", "", "rehearse the jobs of this snapshot instead of the cluster's")
-	f.StringVar(&s.recording, "recording", "", "with --check or --score: compare with this recording, from orrery recording save, instead of the history, which has only the latest executions of each job")
+	f.StringVar(&s.recording, "recording", "", "with --check or --score: compare with this file from orrery recording save instead of the history, which keeps only recent executions")
 	f.StringSliceVar(
 		&s.crontabs,
 		"crontab",
