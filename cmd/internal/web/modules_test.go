@@ -136,14 +136,14 @@ var modules = map[string]struct{ script, want string }{
 			return verdict(quorum(names.map((node) => ({ node, voter: true })), names.map((Name, i) => ({ Name, statusText: i < alive ? "alive" : "failed" })))).text;
 		};
 		return [says(1, 1), says(2, 2), says(3, 3), says(3, 2), says(3, 1), says(4, 4), says(5, 5), says(5, 4), verdict({ all: 3, alive: 3, needed: 2, spare: 1 }, false).text].join("\n");`,
-		`One server: it must not fail.
-2 servers: none may fail.
-3 servers: one may fail.
-2 of 3 servers answer: none may fail.
+		`One server: no job starts while it is down.
+2 servers: scheduling stops if one fails.
+3 servers: the cluster survives the loss of one.
+2 of 3 servers answer: scheduling stops if one more fails.
 1 of 3 servers answer: too few to elect a leader.
-4 servers: one may fail.
-5 servers: two may fail.
-4 of 5 servers answer: one more may fail.
+4 servers: the cluster survives the loss of one.
+5 servers: the cluster survives the loss of two.
+4 of 5 servers answer: the cluster survives the loss of one more.
 3 servers: there is no leader.`},
 	"what is crowded, beside what is always so": {`
 		const { sentence } = await import("/ui/calendar/heatmap.js");

@@ -123,7 +123,7 @@ const maxKnownShown = 5
 func addFindings(t *printer.Table, s api.Status) {
 	known := slices.DeleteFunc(slices.Clone(s.Findings), func(f api.Finding) bool { return f.Acknowledged == nil })
 	if len(known) < len(s.Findings) && s.Leader != "" {
-		t.Add("", "for their starts, and the IDs to acknowledge: orrery problem list")
+		t.Add("", "to see when each problem began, or to acknowledge one by its ID: orrery problem list")
 	}
 	for _, f := range known[:min(len(known), maxKnownShown)] {
 		t.Add("KNOWN", describeKnown(f))

@@ -54,19 +54,20 @@ export function verdict({all, alive, needed, spare}, led = true) {
   }
   if (all === 1) {
     return {
-      text: "One server: it must not fail.",
+      text: "One server: no job starts while it is down.",
       kind: "amber",
-      more: "While it is down, no job starts. With three servers, one may fail."
+      more: "A cluster of three servers survives the loss of one."
     };
   }
   if (spare === 0) {
     return {
-      text: `${there}: none may fail.`,
+      text: `${there}: scheduling stops if one ${alive < all ? "more fails" : "fails"}.`,
       kind: "amber",
-      more: alive < all ? "Restart the missing server or replace it." : "With three servers, one may fail."
+      more: alive < all ? "Restart the missing server or replace it." : "Add a server to survive the loss of one."
     };
   }
-  return { text: `${there}: ${word(spare)} ${alive < all ? "more may" : "may"} fail.`, kind: "good", more: "" };
+  const lost = alive < all ? `${word(spare)} more` : word(spare);
+  return { text: `${there}: the cluster survives the loss of ${lost}.`, kind: "good", more: "" };
 }
 
 /**
