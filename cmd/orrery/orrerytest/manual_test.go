@@ -12,7 +12,7 @@ func TestManualPrintsOrSearches(t *testing.T) {
 		text string
 		code int
 	}{
-		"":                        {text: "(notifications.md)"},
+		"":                        {text: "(operate/notifications.md)"},
 		"notifications.md#events": {text: "## Events\n"},
 		"how do I skip holidays":  {text: "\n  orrery manual 'calendars"},
 		"xyzzy":                   {`nothing matches "xyzzy"`, exit.Failed},

@@ -90,7 +90,8 @@ func Bytes(record string, at protowire.Number) string { return find(record, at).
 // HasAny reports whether a stored record has one of some fields. A number or text that is zero is not stored.
 func HasAny(record string, fields ...protowire.Number) bool {
 	for f := (Field{}); record != ""; {
-		if f, record = Next(record); slices.Contains(fields, f.At) {
+		f, record = Next(record)
+		if slices.Contains(fields, f.At) {
 			return true
 		}
 	}

@@ -13,9 +13,9 @@ import (
 // The default is every measurement that the cluster allows.
 func TestBenchChoosesMeasurements(t *testing.T) {
 	for names, want := range map[string][2]string{ // on a new cluster, and on a running one
-		"":                {"writes executions burst calendar bookings lock recording failover graceful scale shell midnight items remote reconnect search", "writes executions"},
-		"all":             {"writes executions burst calendar bookings lock recording failover graceful scale shell midnight items remote reconnect search", "writes executions"},
-		"all lateness":    {"writes executions lateness burst calendar bookings lock recording failover graceful scale shell midnight items remote reconnect search", "writes executions lateness"},
+		"":                {"writes executions burst calendar bookings lock hang failed owed history recording failover graceful scale shell midnight items remote reconnect search", "writes executions"},
+		"all":             {"writes executions burst calendar bookings lock hang failed owed history recording failover graceful scale shell midnight items remote reconnect search", "writes executions"},
+		"all lateness":    {"writes executions lateness burst calendar bookings lock hang failed owed history recording failover graceful scale shell midnight items remote reconnect search", "writes executions lateness"},
 		"lateness writes": {"writes lateness", "writes lateness"},
 	} {
 		for i, want := range want {
