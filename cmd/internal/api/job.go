@@ -57,7 +57,7 @@ type Job struct {
 	ForDate       string            `json:"for_date,omitempty" enum:"same,previous,next" doc:"the date that an execution is for, seen from the day on which it is due. It is in 'ORRERY_DATE', and days and wait_for refer to it"`
 	Targets       string            `json:"targets,omitempty" enum:"one,all" doc:"run on one matching member or on all of them"`
 	Each          *Each             `json:"each,omitempty" doc:"run once for each item. Give a number of shards, or a parameter's name with a list of items. In place of the list, 'from' names a result, a parameter, or a job in needs that has the items"`
-	Parallel      Steps             `json:"parallel,omitempty" doc:"how many items or members of an execution are in progress at once: a number, or a percentage such as '10%'. In a list such as [1, 25%], each step but the last is a batch that must succeed first. Default: all"`
+	Parallel      Steps             `json:"parallel,omitempty" doc:"how many items or members of an execution are in progress at once: a number, or a percentage such as '10%'. In a list such as [1, 25%], each step but the last is a batch that must succeed first. Default: all members, or as many items as leave a quarter of the slots free"`
 	StopAfter     Threshold         `json:"stop_after,omitempty" minimum:"0" doc:"start no more items or members of an execution once this many have failed, or a percentage such as '10%'; 0 is never"`
 	Overlap       string            `json:"overlap,omitempty" enum:"allow,skip,queue,replace" doc:"if an earlier execution is still open: run concurrently, skip, wait in a queue, or replace it"`
 	QueueLimit    CountOrDefault    `json:"queue_limit,omitempty" doc:"maximum number of waiting executions with overlap queue; 0 means overlap skip"`

@@ -1054,7 +1054,7 @@ export interface Job {
   targets?: "one" | "all";
   /** run once for each item. Give a number of shards, or a parameter's name with a list of items. In place of the list, 'from' names a result, a parameter, or a job in needs that has the items */
   each?: number | Record<string, unknown> | null;
-  /** how many items or members of an execution are in progress at once: a number, or a percentage such as '10%'. In a list such as [1, 25%], each step but the last is a batch that must succeed first. Default: all */
+  /** how many items or members of an execution are in progress at once: a number, or a percentage such as '10%'. In a list such as [1, 25%], each step but the last is a batch that must succeed first. Default: all members, or as many items as leave a quarter of the slots free */
   parallel?: number | string;
   /** start no more items or members of an execution once this many have failed, or a percentage such as '10%'; 0 is never */
   stop_after?: number;
