@@ -38,7 +38,8 @@ func Find(ctx context.Context) (Tree, error) {
 	}
 	info, ok := debug.ReadBuildInfo()
 	if !ok || info.Main.Path != Module || info.Main.Sum == "" {
-		return Tree{}, fmt.Errorf("the sources were not found: run this in a checkout of %s, or install a release with go install %[1]s/cmd/…@VERSION", Module)
+		return Tree{}, fmt.Errorf("Orrery's source code is needed, but was not found: "+
+			"run this command in a git checkout of %s", Module)
 	}
 	return fetch(ctx, info.Main.Version)
 }

@@ -21,7 +21,7 @@ func TestFind(t *testing.T) {
 
 	t.Chdir(t.TempDir())
 	if _, err := Find(t.Context()); err == nil ||
-		!strings.Contains(err.Error(), "run this in a checkout of "+Module+", or install a release with go install") {
+		!strings.Contains(err.Error(), "run this command in a git checkout of "+Module) {
 		t.Errorf("elsewhere: %v", err)
 	}
 	if err := os.WriteFile("go.mod", []byte("module example.org/other\n"), 0o644); err != nil {
