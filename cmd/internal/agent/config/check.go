@@ -197,10 +197,10 @@ const maxServers = 99
 func (c Config) checkCluster(p *checks) {
 	between(p, "bootstrap-expect", c.BootstrapExpect, 0, maxServers)
 	if c.BootstrapExpect > 0 && !c.Server {
-		p.conflict("bootstrap-expect", c.BootstrapExpect, "only for servers: set server or remove this")
+		p.conflict("bootstrap-expect", c.BootstrapExpect, "only for servers: set `server: true`, or remove this key")
 	}
 	if c.Dev && c.BootstrapExpect != 1 {
-		p.conflict("bootstrap-expect", c.BootstrapExpect, "dev is a cluster of one: expected 1")
+		p.conflict("bootstrap-expect", c.BootstrapExpect, "with dev, the cluster has only one server: expected 1")
 	}
 	atLeast(p, "retry-max", c.RetryMax, 0)
 	atLeast(p, "retry-interval", c.RetryInterval, time.Millisecond)
@@ -222,7 +222,8 @@ func (c Config) checkSecurity(p *checks) {
 			"  Create a key with orrery keygen and give it to all members: as encrypt in the configuration,\n"+
 			"  in the file named by encrypt-file or as ORRERY_ENCRYPT. To run without a key, set `insecure: true`; to try Orrery, use --dev")
 	case len(c.Join)+len(c.RetryJoin) > 0:
-		p.add("encrypt", "", "missing: with dev, each agent creates its own key and cannot join others: set the cluster's key or remove join")
+		p.add("encrypt", "", "missing: with dev, each agent creates its own key, and so cannot join other members: "+
+			"set encrypt to the cluster's key, or remove join and retry-join")
 	}
 	together(p, c, "tls-ca-file", "tls-cert-file", "tls-key-file")
 	together(p, c, "tls-http-cert-file", "tls-http-key-file")
@@ -243,7 +244,8 @@ func (c Config) Proxies() (networks []netip.Prefix, err error) {
 		case err != nil || network.Addr().Is4In6():
 			return nil, fmt.Errorf("%q: expected an IP address, or a network such as 10.0.0.0/24", text)
 		case network.Bits() == 0:
-			return nil, fmt.Errorf("%q: every client could claim any address: expected only the network of the proxies",
+			return nil, fmt.Errorf("%q: trusting all addresses would let any client forge its address: "+
+				"expected only the network of the proxies",
 				text)
 		}
 		networks = append(networks, network.Masked())
@@ -317,7 +319,7 @@ func (c Config) Amounts() (map[string]int64, error) {
 		n, err := orrery.ParseAmount(c.Resources[name])
 		switch {
 		case name == orrery.ResourceSlots:
-			return nil, fmt.Errorf("%s: set it with the key slots", name)
+			return nil, fmt.Errorf("%s cannot be set here: use the separate key slots", name)
 		case err != nil:
 			return nil, fmt.Errorf("%s %w", name, err)
 		case (orrery.Resource{Name: name}).Validate() != nil &&

@@ -364,7 +364,7 @@ func TestProblems(t *testing.T) {
 		},
 		"dev of three": {
 			args: []string{"--dev", "--bootstrap-expect=3"},
-			want: []string{"bootstrap-expect 3: dev is a cluster of one"},
+			want: []string{"bootstrap-expect 3: with dev, the cluster has only one server"},
 		},
 		"no token file": {
 			file: ok + "api-token-file: /nowhere\n",
@@ -399,7 +399,7 @@ func TestProblems(t *testing.T) {
 		},
 		"everybody as a proxy": {
 			file: ok + "trusted-proxies: [0.0.0.0/0]\n",
-			want: []string{"trusted-proxies", "every client could claim any address"},
+			want: []string{"trusted-proxies", "would let any client forge its address"},
 		},
 		"pages of everybody": {
 			file: ok + "cors-origin: '*'\n",
@@ -446,10 +446,10 @@ func TestNotices(t *testing.T) {
 		"ORRERY_ATTEMPT=1", "ORRERY_PARENT_JOB=x", // of clients and jobs
 	})
 	want := []string{
-		"DKRON_LOG_LEVEL, DKRON_BOOTSTRAP_EXPECT: used as ORRERY_…; rename once you have left Dkron",
+		"DKRON_LOG_LEVEL, DKRON_BOOTSTRAP_EXPECT: read like ORRERY_… variables; change the prefix to ORRERY_ once you have left Dkron",
 		"ORRERY_NODENAME: unknown key; did you mean ORRERY_NODE_NAME?",
 		"bootstrap-expect is ignored: this member is not a server",
-		"without effect: disable-usage-stats (Orrery sends no usage statistics); agent-run-max-retries (members are retried until they answer or are lost)",
+		"these keys have no effect: disable-usage-stats (Orrery sends no usage statistics); agent-run-max-retries (members are retried until they answer or are lost)",
 	}
 	if diff := gocmp.Diff(want, notices); diff != "" || err != nil {
 		t.Errorf("%v, notices (-want +got):\n%s", err, diff)

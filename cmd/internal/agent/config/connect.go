@@ -28,7 +28,8 @@ func (c Config) ConnectURL() (*url.URL, error) {
 			"expected a URL without a user, a query or a fragment: the token belongs in connect-token-file",
 		)
 	case u.Scheme == "http" && !isLoopback(u.Host):
-		return nil, fmt.Errorf("plain HTTP would show the worker's key and the secrets of its jobs to the network: expected https://%s, or a loopback address", u.Host)
+		return nil, fmt.Errorf("plain HTTP would send the worker's key and the secrets of its jobs unencrypted: "+
+			"expected https://%s, or a loopback address", u.Host)
 	}
 	return u, nil
 }
@@ -45,7 +46,8 @@ func (c Config) WorkerToken() (string, error) {
 		}
 		source, token = "connect-token-file "+c.ConnectTokenFile, string(data)
 	} else if token == "" {
-		return "", errors.New("connect-token-file: missing, and this worker is not admitted yet: " + expected)
+		return "", errors.New("connect-token-file: missing, " +
+			"but needed until the cluster has admitted this worker: " + expected)
 	}
 	switch token = text.Unquoted(token); {
 	case token == "":
@@ -72,7 +74,7 @@ func (c Config) checkConnect(p *checks) {
 		}
 	}
 	if !c.IsRemote() {
-		refuse("only for remote workers: set connect to the URL of the cluster's API, or remove this",
+		refuse("only for remote workers: set connect to the URL of the cluster's API, or remove this key",
 			use{"connect-bandwidth", c.ConnectBandwidth != 0},
 			use{"connect-token", c.ConnectToken != ""}, use{"connect-token-file", c.ConnectTokenFile != ""},
 			use{"connect-ca-file", c.ConnectCAFile != ""}, use{"connect-ephemeral", c.ConnectEphemeral},
@@ -91,18 +93,19 @@ func (c Config) checkConnect(p *checks) {
 		"connect-token-file", c.ConnectToken != "" && c.ConnectTokenFile != "",
 	})
 	refuse(
-		"a remote worker cannot be a server: remove this, or connect",
+		"a remote worker cannot be a server: remove either this key or the key connect",
 		use{"dev", c.Dev},
 		use{"server", c.Server && !c.Dev},
 	)
-	refuse("a remote worker must not have the cluster's secret: remove this, or connect",
+	refuse("a remote worker must not have the cluster's secret: remove either this key or the key connect",
 		use{"encrypt", c.Encrypt != "" && c.EncryptFile == ""}, use{"encrypt-file", c.EncryptFile != ""})
 	refuse(
-		"a remote worker only dials the URL in connect: remove this, or connect",
+		"a remote worker joins only through the URL in connect: remove either this key or the key connect",
 		use{"join", len(c.Join) > 0},
 		use{"retry-join", len(c.RetryJoin) > 0},
 	)
-	refuse("a remote worker always verifies the cluster's certificate: remove this, and name a private CA in connect-ca-file",
+	refuse("a remote worker always verifies the cluster's certificate: remove this key; for a private CA, "+
+		"set connect-ca-file",
 		use{"insecure", c.Insecure}, use{"tls-ca-file", c.TLSCAFile != ""})
 }
 
@@ -129,7 +132,8 @@ func (l *loader) noticeRemote(cfg Config) {
 		}
 	}
 	if len(names) > 0 {
-		l.notice("without effect: %s (a remote worker opens no port, and only runs jobs)", strings.Join(names, ", "))
+		l.notice("these keys have no effect: %s (a remote worker opens no port, and only runs jobs)",
+			strings.Join(names, ", "))
 	}
 	l.noticeReaders(cfg.ConnectTokenFile)
 	l.noticeReaders(cfg.ConnectProxyPasswordFile)

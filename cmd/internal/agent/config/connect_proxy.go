@@ -69,7 +69,8 @@ func (c Config) checkConnectProxy(p *checks) {
 	const key = "connect-proxy-password-file"
 	switch _, err := readPassword(c.ConnectProxyPasswordFile); {
 	case via == nil || via.User.Username() == "":
-		p.conflict(key, "", "there is no user for it: expected connect-proxy: http://USER@HOST:PORT")
+		p.conflict(key, "", "connect-proxy names no user for this password: expected connect-proxy: "+
+			"http://USER@HOST:PORT")
 	case hasPassword(c.ConnectProxy):
 		p.conflict(key, "", "connect-proxy also has a password: expected only one of them")
 	case err != nil:

@@ -23,7 +23,7 @@ func TestARemoteWorkerNeedsOnlyAnAddress(t *testing.T) {
 		}
 	}
 	_, notices, err := load(t, connect+"http-addr: :8080\n", nil)
-	if err != nil || len(notices) != 1 || !strings.HasPrefix(notices[0], "without effect: http-addr") {
+	if err != nil || len(notices) != 1 || !strings.HasPrefix(notices[0], "these keys have no effect: http-addr") {
 		t.Errorf("with http-addr: error %v, notices %q", err, notices)
 	}
 	names := SecretVariables([]string{"ORRERY_CONNECT=x", "ORRERY_CONNECT_TOKEN=x"})
@@ -41,7 +41,7 @@ func TestAMistakeAboutConnectIsOneLine(t *testing.T) {
 		connect + "server: true":                            "server: a remote worker cannot be a server",
 		connect + "dev: true":                               "dev: a remote worker cannot be a server",
 		connect + "encrypt: " + secret:                      "encrypt: a remote worker must not have",
-		connect + "retry-join: [s1]":                        "retry-join: a remote worker only dials",
+		connect + "retry-join: [s1]":                        "retry-join: a remote worker joins only through",
 		connect + "insecure: true":                          "connect-ca-file",
 		connect + "connect-ca-file: missing.pem":            "missing.pem",
 		connect + "connect-token: a\nconnect-token-file: b": "only one of them",
@@ -51,7 +51,7 @@ func TestAMistakeAboutConnectIsOneLine(t *testing.T) {
 		"connect-proxy: me:hunter2@proxy\nencrypt: " + secret:                        "only for remote workers",
 		"connect: http://127.0.0.1\nconnect-proxy: proxy":                            "expected https in connect",
 		connect + "connect-proxy: me:hunter2@proxy:port":                             "connect-proxy: invalid address",
-		connect + "connect-proxy-password-file: pw":                                  "there is no user",
+		connect + "connect-proxy-password-file: pw":                                  "connect-proxy names no user",
 		connect + "connect-proxy-password-file: pw\nconnect-proxy: me@proxy":         "cannot be read",
 		connect + "connect-proxy-password-file: pw\nconnect-proxy: me:hunter2@proxy": "only one of them",
 	} {

@@ -53,9 +53,9 @@ func (l *loader) ownTags(cfg *Config) {
 		switch {
 		case !l.given.Exists(t.key):
 			*t.value = value
-			l.notice("tags: %s is used as %s: %s", t.tag, t.key, value)
+			l.notice("tags: the tag %s sets the key %s to %s", t.tag, t.key, value)
 		case *t.value != value:
-			l.notice("tags: %s: %s is ignored: %s is %s", t.tag, value, t.key, *t.value)
+			l.notice("tags: the tag %s=%s is ignored, because the key %s is %s", t.tag, value, t.key, *t.value)
 		}
 	}
 	if !l.dkron {

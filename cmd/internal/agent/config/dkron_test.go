@@ -51,13 +51,13 @@ func TestDkronFileLoads(t *testing.T) {
 			file:   "tags:\n  dc: east\n  role: db\n",
 			want:   func(c Config) any { return []any{c.Datacenter, c.Tags} },
 			value:  []any{"east", map[string]string{"role": "db"}},
-			notice: "tags: dc is used as datacenter: east",
+			notice: "tags: the tag dc sets the key datacenter to east",
 		},
 		"the region as a tag, and as a key": {
 			file:   "tags: {region: us}\nregion: eu\n",
 			want:   func(c Config) any { return []any{c.Region, c.Tags} },
 			value:  []any{"eu", map[string]string{}},
-			notice: "tags: region: us is ignored: region is eu",
+			notice: "tags: the tag region=us is ignored, because the key region is eu",
 		},
 		"a tag that members set by themselves": {
 			file:   "tags: {version: 1, server: 'true', disk: ssd}\n",
@@ -93,7 +93,7 @@ func TestDkronFileLoads(t *testing.T) {
 			file:   "agent-run-max-retries: none\nenable-prometheus: true\n",
 			want:   func(c Config) any { return c.RPCPort },
 			value:  6868,
-			notice: "without effect: agent-run-max-retries (members are retried until they answer or are lost)",
+			notice: "these keys have no effect: agent-run-max-retries (members are retried until they answer or are lost)",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -17,8 +17,8 @@ func (c Config) checkJoin(p *checks) {
 	}
 	for i, entry := range c.RetryJoin {
 		if !discover.IsQuery(entry) && strings.ContainsAny(entry, `="'`) {
-			p.add("retry-join", "", "entry %d is only a part of provider= or exec=: "+
-				"expected all of it on one line, and within [ ] in single quotes", i+1)
+			p.add("retry-join", "", "entry %d looks like a fragment of a provider= or exec= query: "+
+				"expected the whole query on one line; inside a [ ] list, put it in single quotes", i+1)
 			return // the other part may be invalid only because of this
 		}
 	}

@@ -31,8 +31,8 @@ func TestAQueryIsOneEntryInEverySource(t *testing.T) {
 func TestMisplacedQueries(t *testing.T) {
 	for file, want := range map[string]string{
 		"join: exec=find hunter2":                             "join: expected addresses",
-		`retry-join: [provider=k8s label_selector="a=b,c=d"]`: "retry-join: entry 2 is only a part",
-		"retry-join: [exec=find, key=hunter2]":                "retry-join: entry 2 is only a part",
+		`retry-join: [provider=k8s label_selector="a=b,c=d"]`: "retry-join: entry 2 looks like a fragment",
+		"retry-join: [exec=find, key=hunter2]":                "retry-join: entry 2 looks like a fragment",
 	} {
 		_, _, err := load(t, "encrypt: "+secret+"\n"+file, nil)
 		got := fmt.Sprint(err)

@@ -75,65 +75,86 @@ const loopback = "127.0.0.1:8080"
 
 // keys lists all keys in the order of the documentation.
 var keys = []key{
-	{name: "dev", kind: kindBool, help: "run a throwaway server on loopback, ready in a second; nothing is kept"},
+	{
+		name: "dev",
+		kind: kindBool,
+		help: "run a temporary single-server cluster on loopback, for trying Orrery; " +
+			"its data is deleted when it stops, unless data-dir is set",
+	},
 	{
 		name: "server",
 		kind: kindBool,
 		dev:  true,
-		help: "vote, store the state and be able to lead; without it the member is a worker, which only runs jobs",
+		help: "make this member a server, which votes, stores the cluster's state and can become the leader; " +
+			"otherwise it is a worker, which only runs jobs",
 	},
 
 	{name: "node-name", help: "name of this member, unique in the cluster (default: the host name at the first start)"},
-	{name: "datacenter", preset: "dc1", help: "value of this member's tag dc"},
-	{name: "region", preset: "global", help: "value of this member's tag region"},
+	{name: "datacenter", preset: "dc1", help: "datacenter of this member; jobs can select it with the tag dc"},
+	{name: "region", preset: "global", help: "region of this member; jobs can select it with the tag region"},
 	{name: "data-dir", preset: "orrery.data", dev: "", help: "directory for the member's data"},
 	{
 		name:       "tags",
 		flag:       "tag",
 		kind:       kindTags,
 		reloadable: true,
-		help:       "key=value by which jobs select members; repeatable",
+		help:       "tag of this member, as key=value; jobs select members by their tags; repeatable",
 	},
 
 	{
 		name:   "bind-addr",
 		preset: "{{ GetPrivateIP }}:8946",
 		dev:    "127.0.0.1:8946",
-		help:   "address for gossip, and host of the RPC port; may be a go-sockaddr template",
+		help:   "address to listen on for gossip; rpc-port listens on the same host; may be a go-sockaddr template",
 	},
 	{
 		name: "advertise-addr",
-		help: "gossip address that other members use (default: bind-addr); may be a go-sockaddr template",
+		help: "gossip address at which other members reach this one (default: bind-addr); " +
+			"may be a go-sockaddr template",
 	},
 	{name: "rpc-port", kind: kindInt, preset: 6868, help: "port for traffic between members, raft included"},
-	{name: "advertise-rpc-port", kind: kindInt, help: "RPC port that other members use (default: rpc-port)"},
+	{
+		name: "advertise-rpc-port",
+		kind: kindInt,
+		help: "RPC port at which other members reach this one (default: rpc-port)",
+	},
 	{
 		name:   "http-addr",
 		preset: ":8080",
 		dev:    loopback,
 		help:   "address of the HTTP API; defaults to " + loopback + " while no token is configured",
 	},
-	{name: "profile", preset: "lan", dev: "local", help: "gossip timing: lan, wan or local"},
+	{
+		name:   "profile",
+		preset: "lan",
+		dev:    "local",
+		help:   "kind of network that the gossip timeouts are tuned for: lan, wan or local",
+	},
 
 	{
 		name: "bootstrap-expect",
 		kind: kindInt,
 		dev:  1,
-		help: "number of servers to wait for before the first election, the same on all of them; 0 joins an existing cluster",
+		help: "number of servers to wait for before bootstrapping a new cluster; must be the same on all servers; " +
+			"with 0, the server joins an existing cluster",
 	},
-	{name: "join", kind: kindList, help: "member to join, host or host:port, tried once; repeatable"},
+	{
+		name: "join",
+		kind: kindList,
+		help: "address of a member to join at startup, as host or host:port; tried only once; repeatable",
+	},
 	{
 		name: "retry-join",
 		kind: kindList,
-		help: "member to join, tried until it succeeds: host, host:port, provider=k8s with options that select pods, " +
-			"or exec= with a program that prints addresses; repeatable",
+		help: "like join, but retried until it succeeds: host, host:port, " +
+			"provider=k8s with options that select pods, or exec= with a program that prints addresses; repeatable",
 	},
-	{name: "retry-max", kind: kindInt, help: "number of attempts of retry-join; 0 is unlimited"},
+	{name: "retry-max", kind: kindInt, help: "maximum number of attempts for retry-join; 0 is unlimited"},
 	{
 		name:   "retry-interval",
 		kind:   kindDuration,
 		preset: 30 * time.Second,
-		help:   "pause between attempts of retry-join",
+		help:   "time between attempts of retry-join",
 	},
 	{
 		name:   "raft-multiplier",
@@ -145,39 +166,59 @@ var keys = []key{
 		name:   "serf-reconnect-timeout",
 		kind:   kindDuration,
 		preset: 24 * time.Hour,
-		help:   "how long a failed member stays listed",
+		help:   "how long a failed member stays in the member list",
 	},
 
-	{name: "connect", help: "URL of the cluster's API, such as https://orrery.example.com; makes this member a remote worker, which opens no port and needs no encrypt"},
+	{
+		name: "connect",
+		help: "URL of the cluster's API, such as https://orrery.example.com; makes this member a remote worker, " +
+			"which opens no port and does not need the cluster's secret (encrypt)",
+	},
 	{
 		name: "connect-token-file",
-		help: "file that contains only a token of the role worker; needed until the cluster has admitted this worker",
+		help: "file that contains only an API token with the role worker; " +
+			"needed until the cluster has admitted this remote worker",
 	},
 	{
 		name:   "connect-token",
 		secret: true,
-		help:   "that token itself, instead of connect-token-file; meant for the environment",
+		help: "API token with the role worker, as an alternative to connect-token-file; " +
+			"best set as ORRERY_CONNECT_TOKEN",
 	},
-	{name: "connect-ca-file", help: "CA certificates of the URL in connect, read for each dial (default: the system's)"},
+	{
+		name: "connect-ca-file",
+		help: "file of CA certificates for verifying the URL in connect; reread for each connection (default: " +
+			"the system's CAs)",
+	},
 	{
 		name:   "connect-proxy",
 		secret: true,
-		help:   "proxy for the URL in connect, not for jobs: http://USER@HOST:PORT (default: HTTPS_PROXY)",
+		help: "HTTP proxy through which a remote worker reaches the cluster, as http://USER@HOST:PORT; " +
+			"jobs do not use it (default: HTTPS_PROXY)",
 	},
-	{name: "connect-proxy-password-file", help: "file that contains only the password of that user, read for each dial"},
+	{
+		name: "connect-proxy-password-file",
+		help: "file that contains only the password of the user in connect-proxy; reread for each connection",
+	},
 	{
 		name: "connect-ephemeral",
 		kind: kindBool,
-		help: "when this remote worker stops, it drains, waits for its jobs, and gives up its key and its name",
+		help: "make this remote worker leave the cluster whenever its agent stops: it drains, " +
+			"waits for its running jobs, and gives up its key and its name",
 	},
 	{
 		name: "connect-bandwidth",
 		kind: kindBandwidth,
-		help: "how much of a remote worker's uplink job output may use, such as 256kbit/s; " +
+		help: "maximum rate at which a remote worker uploads job output, such as 256kbit/s; " +
 			"heartbeats and results are not limited (default: no limit)",
 	},
 
-	{name: "encrypt", secret: true, help: "secret shared by all members, from orrery keygen: 16, 24 or 32 bytes in base64; gossip key and member certificates derive from it"},
+	{
+		name:   "encrypt",
+		secret: true,
+		help: "the cluster's secret, shared by all members: 16, 24 or 32 bytes in base64, " +
+			"as printed by orrery keygen; the gossip key and the members' certificates are derived from it",
+	},
 	{
 		name: "encrypt-file",
 		help: "file that contains only the value of encrypt; only the agent's user should be able to read it",
@@ -187,14 +228,19 @@ var keys = []key{
 		kind: kindBool,
 		help: "run without a shared secret and without API tokens: anyone who reaches the ports can run commands",
 	},
-	{name: "allow-anonymous", kind: kindBool, help: "serve the API beyond loopback without tokens"},
+	{
+		name: "allow-anonymous",
+		kind: kindBool,
+		help: "allow the API to listen on addresses other than loopback even if no API token is configured",
+	},
 
 	{
 		name:       "tls-ca-file",
 		reloadable: true,
-		help:       "CA certificates for traffic between members, instead of those derived from encrypt",
+		help: "file of CA certificates for traffic between members; " +
+			"replaces the certificates that are derived from encrypt",
 	},
-	{name: "tls-cert-file", reloadable: true, help: "certificate of this member"},
+	{name: "tls-cert-file", reloadable: true, help: "certificate of this member, for traffic between members"},
 	{name: "tls-key-file", reloadable: true, help: "private key of tls-cert-file"},
 	{
 		name:       "tls-http-cert-file",
@@ -208,25 +254,32 @@ var keys = []key{
 		kind:       kindList,
 		reloadable: true,
 		secret:     true,
-		help:       "accepted API token, as name:role:sha256, printed by orrery token create; repeatable",
+		help:       "API token to accept, as the line name:role:sha256 that orrery token create prints; repeatable",
 	},
-	{name: "api-token-file", reloadable: true, help: "file with accepted API tokens, one per line"},
+	{
+		name:       "api-token-file",
+		reloadable: true,
+		help:       "file of API tokens to accept, one per line, in the format of api-token",
+	},
 	{
 		name:       "http-hosts",
 		kind:       kindList,
 		reloadable: true,
-		help:       "host name at which clients reach the API, such as a proxy's, or *.example.com; IP addresses, localhost and member names always work; repeatable",
+		help: "host name at which clients may reach the API, such as a reverse proxy's name or *.example.com; " +
+			"IP addresses, localhost and member names are always accepted; repeatable",
 	},
 	{
 		name:       "trusted-proxies",
 		kind:       kindList,
 		reloadable: true,
-		help:       "address or network, such as 10.0.0.0/24, of a proxy whose X-Forwarded-For names the client; repeatable",
+		help: "address or network, such as 10.0.0.0/24, " +
+			"of a reverse proxy whose X-Forwarded-For header is trusted as the client's address; repeatable",
 	},
 	{
 		name: "cors-origin",
 		kind: kindList,
-		help: "origin of web pages that may use the API; * allows all, if tokens are configured; repeatable",
+		help: "origin of web pages that may call the API (CORS); * allows all origins, " +
+			"and needs an API token to be configured; repeatable",
 	},
 	{name: "http-max-body", kind: kindBytes, preset: int64(1 << 20), help: "maximum size of a request body"},
 	{name: "http-rate", kind: kindInt, help: "maximum requests per second from one client; 0 is unlimited"},
@@ -237,64 +290,104 @@ var keys = []key{
 		name:   "metrics-jobs",
 		kind:   kindInt,
 		preset: 10_000,
-		help:   "maximum number of jobs with per-job metrics, in name order; 0 disables them",
+		help: "maximum number of jobs that get their own metrics, chosen in order of name; " +
+			"0 disables per-job metrics",
 	},
 
 	{name: "oidc-issuer", help: "URL of the OpenID Connect provider at which people log in; needs external-url"},
 	{
 		name: "oidc-client-id",
-		help: "id of the application that is registered there, with external-url and /v1/callback as its redirect URL",
+		help: "client id of Orrery at the OpenID Connect provider; " +
+			"register external-url followed by /v1/callback as the redirect URL",
 	},
 	{
 		name:       "oidc-client-secret",
 		reloadable: true,
 		secret:     true,
-		help:       "secret of that application; none for a public client",
+		help:       "client secret for oidc-client-id; leave it unset for a public client",
 	},
 	{
 		name:   "oidc-groups",
 		preset: "groups",
-		help:   "claim that lists a person's groups, such as roles or realm_access.roles",
+		help:   "name of the claim that lists a person's groups, such as roles or realm_access.roles",
 	},
-	{name: "oidc-scopes", kind: kindList, help: "scope to ask the provider for, besides openid; repeatable (default: profile, email and, if the provider lists it, groups)"},
+	{
+		name: "oidc-scopes",
+		kind: kindList,
+		help: "OAuth scope to request in addition to openid; repeatable (default: profile, email and, " +
+			"if the provider supports it, groups)",
+	},
 	{
 		name: "oidc-trusted-audiences",
 		kind: kindList,
-		help: "audience that an ID token without the claim azp may have, besides oidc-client-id; repeatable",
+		help: "audience to accept in addition to oidc-client-id, in ID tokens that have no azp claim; repeatable",
 	},
 	{name: "oidc-domain", help: "domain that accounts must belong to, such as example.com; required with Google"},
-	{name: "oidc-ca-file", help: "CA certificates of the provider (default: the system's)"},
+	{
+		name: "oidc-ca-file",
+		help: "file of CA certificates for verifying the OpenID Connect provider (default: the system's CAs)",
+	},
 	{
 		name:   "login-lasts",
 		kind:   kindDuration,
 		preset: 12 * time.Hour,
-		help:   "how long a login is valid, and so how long a person keeps the roles of a group that they have left",
+		help: "how long a login is valid; a person who leaves a group keeps the group's roles until the " +
+			"login expires",
 	},
-	{name: "proxy-identity", help: "how a token of the role proxy describes people: id-token for Remote-Id-Token, or headers for Remote-User and Remote-Groups (default: headers, with a warning)"},
+	{
+		name: "proxy-identity",
+		help: "how a login proxy, whose token has the role proxy, identifies users: " +
+			"id-token (the header Remote-Id-Token) or headers (Remote-User and Remote-Groups); if unset, " +
+			"headers is used and orrery status warns",
+	},
 
 	{
 		name: "audit-to",
-		help: "syslog receiver of this member's audit log, refusals included, as JSON: tls://host:6514 or tcp://host:514",
+		help: "syslog server that receives this member's audit log as JSON, including rejected requests: " +
+			"tls://host:6514 or tcp://host:514",
 	},
-	{name: "audit-ca-file", help: "CA certificates of that receiver (default: the system's)"},
-	{name: "audit-cert-file", help: "client certificate for that receiver"},
+	{
+		name: "audit-ca-file",
+		help: "file of CA certificates for verifying the syslog server in audit-to (default: the system's CAs)",
+	},
+	{name: "audit-cert-file", help: "client certificate to present to the syslog server in audit-to"},
 	{name: "audit-key-file", help: "private key of audit-cert-file"},
 
-	{name: "slots", kind: kindInt, help: "number of jobs that run here concurrently; an HTTP call counts as 1/32; 0 is four per core, with a call as 1/128"},
-	{name: "resources", kind: kindTags, help: "name=amount that jobs can ask of this member with uses, such as gpu=2; cpu and memory are measured unless given; repeatable"},
+	{
+		name: "slots",
+		kind: kindInt,
+		help: "number of jobs that this member runs concurrently; an HTTP call takes 1/32 of a slot; " +
+			"0 means four slots per core, and a call then takes 1/128",
+	},
+	{
+		name: "resources",
+		kind: kindTags,
+		help: "resource of this member that jobs can request with uses, as name=amount, such as gpu=2; " +
+			"cpu and memory are detected unless you set them; repeatable",
+	},
 	{name: "disable-shell", kind: kindBool, help: "do not run shell jobs"},
 	{name: "disable-su", kind: kindBool, help: "refuse shell jobs that run as another user"},
-	{name: "docker", help: "socket of Docker or Podman, such as unix:///run/docker.sock; enables the executor docker, and with it root access for everyone who can write jobs"},
+	{
+		name: "docker",
+		help: "socket of Docker or Podman, such as unix:///run/docker.sock; enables the executor docker, " +
+			"which gives root access to all users who may write jobs",
+	},
 	{
 		name: "kubernetes-namespace",
 		help: "namespace for the pods of jobs; enables the executor kubernetes, " +
-			"and with it that namespace's accounts and secrets for everyone who can write jobs",
+			"which gives all users who may write jobs access to the namespace's service accounts and secrets",
 	},
 	{
 		name: "kubeconfig",
-		help: "kubeconfig file whose current context starts those pods (default: the service account of this member's pod)",
+		help: "kubeconfig file whose current context is used to start the pods of jobs (default: " +
+			"the service account of this member's pod)",
 	},
-	{name: "run-as", help: "user that jobs run as, user or user:group; jobs may select further users, comma-separated, with su; the agent must be allowed to switch to them"},
+	{
+		name: "run-as",
+		help: "default user of jobs, as user or user:group, " +
+			"optionally followed by other users that jobs may select with su, comma-separated; " +
+			"the agent must be allowed to switch to these users",
+	},
 	{name: "job-env", kind: kindList, help: "environment variable that jobs inherit from the agent, besides PATH, HOME, LANG, TZ and the like; NAME* matches a prefix; repeatable"},
 	{
 		name:       "plugin-dir",
@@ -306,7 +399,8 @@ var keys = []key{
 		name:   "stop",
 		preset: "leave",
 		dev:    "end",
-		help:   "what happens to running jobs when the agent stops: leave them running, wait for them, or end them",
+		help: "what happens to running jobs when the agent stops: leave (they keep running), " +
+			"wait (the agent waits for them) or end (they are stopped)",
 	},
 	{name: "stop-timeout", kind: kindDuration, preset: 30 * time.Second, help: "maximum duration of a graceful stop"},
 	{
@@ -331,14 +425,15 @@ var keys = []key{
 		name:   "spool-pack-every",
 		kind:   kindDuration,
 		preset: 5 * time.Second,
-		help:   "how long outputs of up to 1 KiB may wait to share one write to the archive; longer is cheaper",
+		help: "how long to collect outputs of up to 1 KiB, so that they share one write to the archive; " +
+			"a longer time means fewer requests",
 	},
 	{
 		name:   "remote-output-per-day",
 		kind:   kindBytes,
 		preset: int64(32 << 30),
-		help: "how much compressed output this server writes to the archive for one remote worker in a day; " +
-			"more waits on the worker",
+		help: "maximum compressed output per day that this server writes to the archive for one remote worker; " +
+			"further output waits on the worker",
 	},
 	{
 		name:   "recording",
@@ -349,23 +444,37 @@ var keys = []key{
 
 	{
 		name: "timezone",
-		help: "time zone of jobs that set none, such as Europe/Berlin; a changed value applies to the cluster",
+		help: "default time zone of jobs, such as Europe/Berlin; changing it changes the setting for the whole cluster",
 	},
-	{name: "compat", help: "dkron: use Dkron's behaviour where it differs; a job's own compat takes precedence; a changed value applies to the cluster"},
-	{name: "dkron-placement", kind: kindBool, help: "place jobs as Dkron does (part of compat: dkron): on all members that match their tags, unless the tags give a count"},
+	{
+		name: "compat",
+		help: "set to dkron to use Dkron's behaviour where Orrery's differs; a job's own compat takes precedence; " +
+			"changing it changes the setting for the whole cluster",
+	},
+	{
+		name: "dkron-placement",
+		kind: kindBool,
+		help: "run each job on all members that match its tags, unless the tags give a count, as Dkron does; " +
+			"implied by compat: dkron",
+	},
 
-	{name: "log-level", preset: "info", reloadable: true, help: "debug, info, warn or error"},
-	{name: "log-format", preset: "text", help: "text or json"},
+	{
+		name:       "log-level",
+		preset:     "info",
+		reloadable: true,
+		help:       "minimum level of log messages: debug, info, warn or error",
+	},
+	{name: "log-format", preset: "text", help: "format of the log: text or json"},
 
 	{name: "webhook-endpoint", reloadable: true, help: "URL to call after each execution"},
 	{name: "webhook-url", aliasOf: "webhook-endpoint", help: "older name of webhook-endpoint"},
-	{name: "webhook-payload", reloadable: true, help: "template of the request body"},
+	{name: "webhook-payload", reloadable: true, help: "template of the request body for webhook-endpoint"},
 	{
 		name:       "webhook-headers",
 		kind:       kindLines,
 		reloadable: true,
 		secret:     true,
-		help:       `request header, "Name: value"; repeatable`,
+		help:       "request header for webhook-endpoint, as \"Name: value\"; repeatable",
 	},
 	{
 		name:       "webhook-only-on-failure",
@@ -374,13 +483,13 @@ var keys = []key{
 		help:       "call webhook-endpoint only after failures",
 	},
 	{name: "pre-webhook-endpoint", reloadable: true, help: "URL to call before each execution"},
-	{name: "pre-webhook-payload", reloadable: true, help: "template of the request body"},
+	{name: "pre-webhook-payload", reloadable: true, help: "template of the request body for pre-webhook-endpoint"},
 	{
 		name:       "pre-webhook-headers",
 		kind:       kindLines,
 		reloadable: true,
 		secret:     true,
-		help:       `request header, "Name: value"; repeatable`,
+		help:       "request header for pre-webhook-endpoint, as \"Name: value\"; repeatable",
 	},
 
 	{
@@ -388,7 +497,9 @@ var keys = []key{
 		kind:       kindLines,
 		reloadable: true,
 		secret:     true,
-		help:       `service to notify, "NAME URL" or "NAME URL KEY"; NAME is slack, teams, discord, ntfy, mail, pagerduty, alertmanager, healthchecks, cronitor, heartbeat or webhook, and a chat or webhook gets incidents with -incidents after its NAME; repeatable`,
+		help: "service to notify, as \"NAME URL\" or \"NAME URL KEY\"; NAME is slack, teams, discord, ntfy, " +
+			"mail, pagerduty, alertmanager, healthchecks, cronitor, heartbeat or webhook; " +
+			"to send incidents instead of events to a chat or webhook, append -incidents to its NAME; repeatable",
 	},
 	{
 		name:       "notify-when",
@@ -400,24 +511,36 @@ var keys = []key{
 		name:       "cronitor-endpoint",
 		reloadable: true,
 		secret:     true,
-		help:       "same as cronitor in notify: https://cronitor.link/p/KEY",
+		help: "Cronitor URL to notify, such as https://cronitor.link/p/KEY; " +
+			"the same as the service cronitor in notify",
 	},
-	{name: "mail-host", reloadable: true, help: "mail server for the service mail, and for messages to the owner_email of jobs"},
+	{
+		name:       "mail-host",
+		reloadable: true,
+		help:       "SMTP server for notifications by mail, including those to the owner_email of jobs",
+	},
 	{
 		name:       "mail-port",
 		kind:       kindInt,
 		reloadable: true,
-		help:       "port of the mail server; 465 uses TLS, others STARTTLS if offered; 0 is 587 with mail-username, else 25",
+		help: "port of the mail server; port 465 uses TLS, " +
+			"and other ports use STARTTLS if the server offers it; 0 means 587 if mail-username is set, " +
+			"and 25 otherwise",
 	},
 	{name: "mail-username", reloadable: true, help: "user name for the mail server"},
 	{name: "mail-password", reloadable: true, secret: true, help: "password for the mail server"},
-	{name: "mail-from", reloadable: true, help: "sender address (default: orrery@ and this host)"},
+	{
+		name:       "mail-from",
+		reloadable: true,
+		help:       "sender address of mail (default: orrery@ followed by this host's name)",
+	},
 	{
 		name:       "mail-payload",
 		reloadable: true,
-		help:       "template of the message, like webhook-payload (default: the reason and the last output)",
+		help: "template of the mail body, in the format of webhook-payload (default: " +
+			"the reason and the end of the output)",
 	},
-	{name: "mail-subject-prefix", reloadable: true, help: "prefix of the subject"},
+	{name: "mail-subject-prefix", reloadable: true, help: "text to put at the start of each mail's subject"},
 	{
 		name:       "mail-require-tls",
 		kind:       kindBool,
@@ -428,7 +551,7 @@ var keys = []key{
 		name:       "mail-incidents",
 		kind:       kindBool,
 		reloadable: true,
-		help:       "mail the owner_email of a job its incidents, instead of its executions",
+		help:       "mail a job's owner_email when an incident begins and ends, instead of after executions",
 	},
 	{
 		name:       "mail-only-on-failure",

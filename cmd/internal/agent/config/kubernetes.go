@@ -64,7 +64,7 @@ func (c Config) checkKubernetes(p *checks) {
 		return
 	}
 	if c.KubernetesNamespace == "" {
-		p.conflict("kubeconfig", "", "only for the executor kubernetes: set kubernetes-namespace, or remove this")
+		p.conflict("kubeconfig", "", "only for the executor kubernetes: set kubernetes-namespace, or remove this key")
 		return
 	}
 	if _, err := kube.Connect(c.Kubeconfig); err != nil {

@@ -160,7 +160,7 @@ func (l *loader) readFiles() {
 			return
 		}
 		for _, other := range hidden {
-			l.notice("%s is ignored: %s exists", other, path)
+			l.notice("%s is ignored, because %s takes precedence", other, path)
 		}
 	}
 	if base := strings.ToLower(filepath.Base(path)); strings.HasPrefix(base, "dkron.") {
@@ -217,7 +217,8 @@ func (l *loader) readEnvironment(prefix string) {
 	}
 	if prefix == "DKRON_" && len(used) > 0 {
 		l.dkron = true
-		l.notice("%s: used as ORRERY_…; rename once you have left Dkron", strings.Join(used, ", "))
+		l.notice("%s: read like ORRERY_… variables; change the prefix to ORRERY_ once you have left Dkron",
+			strings.Join(used, ", "))
 	}
 	l.merge(values)
 }
@@ -276,7 +277,8 @@ func (l *loader) finish() Config {
 	if !l.given.Exists("http-addr") && !dev && !cfg.IsRemote() && len(cfg.APITokens) == 0 &&
 		cfg.APITokenFile == "" && !cfg.Insecure && !cfg.AllowAnonymous {
 		cfg.HTTPAddr = loopback
-		l.notice("http-addr: %s, because no API token is configured; to open it, create one with orrery token create",
+		l.notice("http-addr: the API listens only on %s, because no API token is configured; "+
+			"to reach it from other machines, configure a token from orrery token create",
 			loopback)
 	}
 	if filled, err := Address(cfg.HTTPAddr, defaultHTTPPort); err == nil { // Check reports the error
@@ -302,7 +304,7 @@ func (l *loader) noticeIgnored() {
 		}
 	}
 	if len(parts) > 0 {
-		l.notice("without effect: %s", strings.Join(parts, "; "))
+		l.notice("these keys have no effect: %s", strings.Join(parts, "; "))
 	}
 }
 

@@ -67,7 +67,8 @@ func (c Config) checkLogin(p *checks) {
 			p.add(
 				"oidc-trusted-audiences",
 				strconv.Quote(audience),
-				"expected each audience exactly as the ID token has it: a refused login names them",
+				"expected each audience exactly as it appears in the ID token; "+
+					"the error of a refused login lists the audiences",
 			)
 		}
 	}
@@ -78,7 +79,8 @@ func (c Config) checkLogin(p *checks) {
 		p.add(
 			"external-url",
 			"",
-			"missing: the provider returns browsers there: expected a URL such as https://orrery.example.com",
+			"missing: the identity provider redirects browsers to this URL after a login: "+
+				"expected a URL such as https://orrery.example.com",
 		)
 	}
 	if !c.UI {
@@ -87,7 +89,8 @@ func (c Config) checkLogin(p *checks) {
 		)
 	}
 	if len(c.APITokens) == 0 && c.APITokenFile == "" {
-		p.conflict("api-token", "", "missing: with oidc-issuer, an admin token gives people their first roles, and is the way in while the provider is down: see orrery token create")
+		p.conflict("api-token", "", "missing: with oidc-issuer, you need an admin token to give people their first "+
+			"roles, and to access the cluster while the identity provider is down: see orrery token create")
 	}
 }
 

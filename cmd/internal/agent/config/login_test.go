@@ -15,7 +15,7 @@ func TestLoginAndAuditAreChecked(t *testing.T) {
 		provider + "oidc-domain: '@example.com'":             "expected one domain",
 		provider + "oidc-ca-file: /dev/null":                 "no certificate found",
 		provider + "login-lasts: 1s":                         "expected 1m0s to 720h0m0s",
-		"oidc-issuer: https://sso.example.com":               "the provider returns browsers there",
+		"oidc-issuer: https://sso.example.com":               "the identity provider redirects browsers",
 		"oidc-issuer: http://sso.example.com":                "expected https://",
 		"oidc-issuer: https://sso.example.org":               "api-token: missing",
 		"oidc-trusted-audiences: [api]":                      "the other oidc- keys have no effect",

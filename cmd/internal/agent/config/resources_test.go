@@ -14,7 +14,7 @@ func TestResourcesOfAMember(t *testing.T) {
 	}
 	for given, want := range map[string]string{
 		"gpu=many": "expected a whole number",
-		"slots=4":  "the key slots",
+		"slots=4":  "the separate key slots",
 		"a/b=1":    "expected a name",
 	} {
 		_, _, err := load(t, "dev: true\n", nil, "--resources", given)
