@@ -64,14 +64,15 @@ func campaignCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "campaign FILE",
 		Short: "Run new seeds for hours and accumulate the results",
-		Long: "Run many kinds of scenarios with new seeds until the time is up or Ctrl-C, and add the results to FILE:\n" +
-			"for each build its commit, the seeds, virtual hours, checked promises and injected faults, and each\n" +
-			"failure with the smallest scenario that reproduces it. The next call resumes from there. An HTML report\n" +
-			"is written next to the file. Ctrl-C is a normal end: only the batch of seeds under way is dropped.",
+		Long: "Run many kinds of scenarios with new seeds, until the time is up or you press Ctrl-C, and add the\n" +
+			"results to FILE. For each build, FILE records the commit, the seeds, the simulated hours, the checked\n" +
+			"promises and the injected faults. It also records each failure, with the smallest scenario that\n" +
+			"reproduces it. An HTML report is written next to FILE.\n\n" +
+			"Repeat the command to continue with the next seeds. Ctrl-C loses only the current batch of seeds.",
 		Example: "  sim campaign out/campaign.json --for 8h",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return errors.New("name one file, such as campaign.json")
+				return errors.New("name one file for the results, such as campaign.json")
 			}
 			return nil
 		},
@@ -79,7 +80,7 @@ func campaignCommand() *cobra.Command {
 	}
 	cmd.Flags().DurationVar(&f.duration, "for", time.Hour, "how long to run")
 	cmd.Flags().IntVar(&f.jobs, "jobs", runtime.GOMAXPROCS(0), "number of concurrent runs")
-	cmd.Flags().Uint64Var(&f.from, "from", 1, "first seed of a build that FILE does not have yet")
+	cmd.Flags().Uint64Var(&f.from, "from", 1, "first seed; ignored if FILE already has results for this build")
 	return cmd
 }
 
@@ -90,7 +91,8 @@ func (f *campaignFlags) run(cmd *cobra.Command, file string) error {
 	case f.jobs < 1:
 		return fmt.Errorf("--jobs %d: want at least 1", f.jobs)
 	case reportPath(file) == file:
-		return fmt.Errorf("%s is the name of the page: name a file for the results, such as campaign.json", file)
+		return fmt.Errorf("%s would be overwritten by the HTML report: name a file for the results, "+
+			"such as campaign.json", file)
 	case f.from < 1:
 		return errors.New("--from 0: want at least 1")
 	}
@@ -106,7 +108,8 @@ func (f *campaignFlags) run(cmd *cobra.Command, file string) error {
 	c.jobs = f.jobs
 	c.from = f.from
 	if len(c.current.Sources) > 0 && cmd.Flags().Changed("from") {
-		fmt.Fprintf(cmd.ErrOrStderr(), "--from is ignored: %s continues the seeds that it has for this build\n", file)
+		fmt.Fprintf(cmd.ErrOrStderr(), "--from is ignored: %s already has results for this build, "+
+			"so the campaign continues with the next seeds\n", file)
 	}
 	c.execute = func(ctx context.Context, args ...string) (out, errs []byte, err error) {
 		var stdout, stderr bytes.Buffer

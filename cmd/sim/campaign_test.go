@@ -120,7 +120,7 @@ func TestCampaignReadsAPIModelSummary(t *testing.T) {
 func TestCampaignErrors(t *testing.T) {
 	checkErrors(t, "campaign", map[string]expected{
 		"no file":    {args: nil, err: "name one file"},
-		"the page":   {args: []string{"x.html"}, err: "x.html is the name of the page"},
+		"the page":   {args: []string{"x.html"}, err: "x.html would be overwritten by the HTML report"},
 		"no time":    {args: []string{"x", "--for", "0s"}, err: "--for 0s: want a time such as 8h"},
 		"no workers": {args: []string{"x", "--jobs", "0"}, err: "--jobs 0: want at least 1"},
 	})

@@ -31,15 +31,16 @@ func causeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cause SCENARIO",
 		Short: "Find the lines, messages and step that cause a failure",
-		Long: "Run a failing scenario, then vary it in three ways to find the cause.\n\n" +
-			"First, remove one fault, job, setting or knob at a time. The output lists the lines that the failure\n" +
-			"needs, and how many seeds still fail without each.\n\n" +
-			"Second, drop one message at a time, among the messages between members that led to the failure.\n\n" +
-			"Third, try other futures of the run: each repeats it up to some step and continues with different\n" +
+		Long: "Run a failing scenario, and then vary it in three ways to find the cause of the failure.\n\n" +
+			"First, remove one line at a time: a fault, job, setting or knob. The output lists the lines that the\n" +
+			"failure needs, and how many seeds still fail without each of them.\n\n" +
+			"Second, drop one message at a time, from among the messages between members that led to the failure.\n\n" +
+			"Third, try other futures. A future repeats the run up to some step, and then continues with different\n" +
 			"random choices. The failure became inevitable at the first step from which all futures break the\n" +
-			"promise. The output shows that step, its causes, and how the share of failing futures changed.\n\n" +
-			"The share can rise and fall, so there may be several such steps; one is reported. With --share 90,\n" +
-			"nine failing futures out of ten are enough.",
+			"promise. The output shows that step, its causes, and how the percentage of failing futures changed\n" +
+			"over time.\n\n" +
+			"That percentage can rise and fall, so there may be several such steps; only one is reported. With\n" +
+			"--share 90, a failure counts as inevitable if nine futures out of ten fail.",
 		Example: "  sim cause scenarios/must-fail/ack-before-commit --seed 3\n" +
 			"  sim cause scenarios/leader-failover --seed 7 --promise result-kept --futures 50\n" +
 			"  sim cause scenarios/must-fail/drop-result --format json",
@@ -53,9 +54,10 @@ func causeCommand() *cobra.Command {
 		"",
 		"broken promise to explain (default: the one that must break, or else the first broken one)",
 	)
-	cmd.Flags().IntVar(&f.futures, "futures", 20, "number of seeds, and of futures from each step, to try")
+	cmd.Flags().IntVar(&f.futures, "futures", 20, "number of seeds to try without each line, "+
+		"and of futures to try from each step")
 	cmd.Flags().IntVar(&f.share, "share", 100, "percentage of futures that must fail to call the failure inevitable")
-	cmd.Flags().IntVar(&f.points, "points", 12, "number of points in time at which the share is shown")
+	cmd.Flags().IntVar(&f.points, "points", 12, "number of points in time at which to show how many futures fail")
 	f.addJobs(cmd, "runs")
 	f.addFormat(cmd, "text or json", "text", "json")
 	f.engine.add(cmd)

@@ -36,13 +36,16 @@ func compareCommand() *cobra.Command {
 	}}}
 	cmd := &cobra.Command{
 		Use:   "compare SCENARIO…",
-		Short: "Compare the model with the sandbox",
-		Long: "Run scenarios on the model and in the sandbox with the same seeds, and compare elections, executions,\n" +
-			"skipped and lost work, responses to clients and their latency, start delays, probes and broken promises.\n\n" +
-			"Where a difference is larger than chance explains, the last column says whether the model is kinder\n" +
-			"or crueller to the cluster than the real raft, serf and agent. A seed gives different runs on the two\n" +
-			"engines, so use several.\n\n" +
-			"The command fails if either engine broke a promise. Must-break scenarios are skipped.",
+		Short: "Compare the results of the model engine and the sandbox engine",
+		Long: "Run scenarios with the same seeds on two engines: the model, " +
+			"and the sandbox with the real raft, serf\n" +
+			"and agent. Compare their elections, executions, skipped and lost work, responses to clients and their\n" +
+			"latency, start delays, probes and broken promises.\n\n" +
+			"If a difference is too large to be chance, the last column says whether the model is kinder (the\n" +
+			"cluster does better than in the sandbox) or crueller (it does worse). One seed gives different runs\n" +
+			"on the two engines, so use several seeds.\n\n" +
+			"The command fails if a promise was broken on either engine. Scenarios that must break a promise\n" +
+			"(must-break) are skipped.",
 		Example: "  sim compare scenarios/leader-failover --seeds 1..10\n" +
 			"  sim compare scenarios/ --set smoke --format json",
 		Args: needScenarioOr(&f.set),
@@ -53,7 +56,7 @@ func compareCommand() *cobra.Command {
 		&f.seeds, "seeds", "number of seeds per scenario, or a range of seeds (default: each scenario's first seed)",
 	)
 	f.addJobs(cmd, "pairs of runs")
-	f.addFormat(cmd, "text, or json (one object per line and scenario)", "text", "json")
+	f.addFormat(cmd, "text, or json (one line per scenario)", "text", "json")
 	f.engine.addGuest(cmd)
 	return cmd
 }

@@ -25,11 +25,14 @@ func coverageCommand() *cobra.Command {
 	var f coverageFlags
 	cmd := &cobra.Command{
 		Use:   "coverage [SCENARIO…]",
-		Short: "Show which probes the runs reach",
-		Long: "Run scenarios with several seeds, and count how often and in how many runs each probe (a named rare\n" +
-			"situation) was reached, rarest first. Also count each actor's distinct reactions: a message together\n" +
-			"with the types of messages and events that it caused.\n\n" +
-			"The command fails if no seed reached a probe that a scenario expects. Must-break scenarios are skipped.",
+		Short: "Show which rare situations (probes) the runs reach",
+		Long: "Run scenarios with several seeds, and list the probes, rarest first. A probe is a named rare\n" +
+			"situation that runs should reach. The list shows how often each probe was reached, and in how many\n" +
+			"runs.\n\n" +
+			"Also count each actor's distinct reactions. A reaction is a received message, together with the types\n" +
+			"of the messages and events that it caused.\n\n" +
+			"The command fails if a scenario expects a probe that no seed reached. Scenarios that must break a\n" +
+			"promise (must-break) are skipped.",
 		Example: "  sim coverage scenarios/ --seeds 1..20\n" +
 			"  sim coverage scenarios/chain --seeds 100 --format json",
 		Args: needScenarioOr(&f.set),

@@ -24,10 +24,11 @@ func decisionsCommand() *cobra.Command {
 	var f decisionsFlags
 	cmd := &cobra.Command{
 		Use:   "decisions FILE [PATH…]",
-		Short: "List the decisions that no search has reached",
-		Long: "List the branches of the packages actors and store that none of the runs in FILE has taken. The flag\n" +
-			"--decisions of sim random and sim explore adds runs to that file. A PATH selects the source files whose\n" +
-			"names begin with it.",
+		Short: "List the code branches (decisions) that no run has taken",
+		Long: "List the decisions that none of the runs in FILE has taken. " +
+			"A decision is a branch in the code of the\n" +
+			"packages actors and store. To add runs to FILE, pass --decisions FILE to sim random or sim explore.\n" +
+			"With PATH, list only the source files whose paths begin with PATH.",
 		Example: "  sim random --guided --decisions out/decisions.json\n" +
 			"  sim decisions out/decisions.json\n" +
 			"  sim decisions out/decisions.json actors/internal/dispatch --at-most 3",
@@ -113,7 +114,7 @@ func openDecisionCount(ctx context.Context, file string, errs io.Writer) (*decis
 		return nil, fmt.Errorf("--decisions: %w", err)
 	}
 	progress := printer.NewProgress(errs, 0)
-	progress.Announce("building the simulator with counters: up to a few minutes the first time")
+	progress.Announce("building the simulator with branch counters; the first build can take a few minutes")
 	counter, err := reach.Open(ctx)
 	progress.Hide()
 	switch {
@@ -126,7 +127,8 @@ func openDecisionCount(ctx context.Context, file string, errs io.Writer) (*decis
 	if tally != nil && tally.Counts(counter.Decisions()) {
 		c.Tally = tally
 	} else if tally != nil {
-		fmt.Fprintf(errs, "%s is of other sources: its %s no longer count\n", file, printer.Plural(tally.Runs, "run"))
+		fmt.Fprintf(errs, "%s was written for another version of the source code: its %s no longer count\n",
+			file, printer.Plural(tally.Runs, "run"))
 	}
 	if err := c.Save(file); err != nil { // now, and not after an hour of runs
 		return nil, errors.Join(fmt.Errorf("--decisions: %w", err), counter.Close())

@@ -31,10 +31,12 @@ func diffCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "diff SCENARIO [SCENARIO]",
 		Short: "Find where two runs diverge",
-		Long: "Compare two runs, and print the first record that differs, its causes in each run, and the next\n" +
-			"records. You can compare two scenarios, one scenario with and without a knob, or two builds of sim: to\n" +
-			"see the effect of a code change, build sim before making it. A single scenario without flags is\n" +
-			"compared with itself. To compare two engines, use sim compare.\n\n" +
+		Long: "Compare the traces of two runs, and print the first record that differs, its causes in each run, and\n" +
+			"the records that follow.\n\n" +
+			"You can compare two scenarios, one scenario with and without a knob (a switch that breaks one rule on\n" +
+			"purpose), or two builds of sim. To see the effect of a code change, build sim before the change, and\n" +
+			"pass that build to --build. A single scenario without flags is compared with itself. To compare two\n" +
+			"engines, use sim compare.\n\n" +
 			"The exit code is 0 if the runs are identical and 1 if they differ.",
 		Example: "  go build -o /tmp/sim-before ./cmd/sim\n" +
 			"  sim diff scenarios/chain --build /tmp/sim-before\n" +
@@ -44,10 +46,11 @@ func diffCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
 	cmd.Flags().UintSliceVar(
-		&f.seeds, "seed", nil, "seed for both runs; give it twice for one each (default: the scenario's first seed)",
+		&f.seeds, "seed", nil, "seed for both runs; give the flag twice to use a different seed for each (default: "+
+			"the scenario's first seed)",
 	)
-	cmd.Flags().StringVar(&f.knob, "knob", "", "rule to break in the second run")
-	cmd.Flags().StringVar(&f.build, "build", "", "another build of sim to use for the first run")
+	cmd.Flags().StringVar(&f.knob, "knob", "", "knob to enable in the second run, which breaks one rule on purpose")
+	cmd.Flags().StringVar(&f.build, "build", "", "path of another build of sim to use for the first run")
 	f.addFormat(cmd, "text or json", "text", "json")
 	f.engine.add(cmd)
 	return cmd
@@ -78,7 +81,7 @@ func (f *diffFlags) run(cmd *cobra.Command, args []string) error {
 	both[0].runner, both[1].runner = w, w
 	both[0].build = f.build
 	if f.build != "" && w.engine != nil {
-		return errors.New("--build works only with the model")
+		return errors.New("--build works only with --engine model")
 	}
 	d, err := diffRuns(cmd.Context(), both)
 	switch {
@@ -100,7 +103,8 @@ func (f *diffFlags) run(cmd *cobra.Command, args []string) error {
 // plan returns the two runs to compare.
 func (f *diffFlags) plan(args []string, in io.Reader) (both [2]replay, err error) {
 	if len(f.seeds) > 2 {
-		return both, fmt.Errorf("--seed %d times: want it once for both runs, or twice", len(f.seeds))
+		return both, fmt.Errorf("--seed is given %d times: want it once for both runs, or once for each run",
+			len(f.seeds))
 	}
 	for i := range both {
 		both[i].scenario, err = f.nth(i, args, both[0].scenario, in)

@@ -99,7 +99,7 @@ func TestDiffErrors(t *testing.T) {
 		"three scenarios": {args: []string{tiny, tiny, tiny}, err: "name one scenario or two, not 3"},
 		"three seeds": {
 			args: []string{tiny, "--seed", "1", "--seed", "2", "--seed", "3"},
-			err:  "--seed 3 times: want it once for both runs, or twice",
+			err:  "--seed is given 3 times: want it once for both runs, or once for each run",
 		},
 		"no such knob": {args: []string{tiny, "--knob", "no-such-rule"}, err: "--knob no-such-rule: want one of "},
 		"no such form": {args: []string{tiny, "--format", "xml"}, err: "--format xml: want text or json"},

@@ -75,7 +75,8 @@ var openSandbox = func(ctx context.Context, guestOld string, announce func(strin
 // add adds flags for the model and the sandbox.
 func (f *engineFlags) add(cmd *cobra.Command) {
 	f.offer(cmd,
-		"model, or sandbox: the complete agent with the real raft and serf, slower but closer to production",
+		"what runs the scenario: model (fast), or sandbox (the complete agent with the real raft and serf; slower, "+
+			"but closer to production)",
 		scenario.EngineModel,
 		scenario.EngineSandbox,
 	)
@@ -83,7 +84,8 @@ func (f *engineFlags) add(cmd *cobra.Command) {
 
 // addAll adds flags for all engines, including real agents.
 func (f *engineFlags) addAll(cmd *cobra.Command) {
-	f.offer(cmd, "model; sandbox: the complete agent with the real raft and serf; or live: real agents on this machine, in real time",
+	f.offer(cmd, "what runs the scenario: model (fast), sandbox (the complete agent with the real raft and serf), "+
+		"or live (real agents on this machine, in real time)",
 		scenario.EngineModel, scenario.EngineSandbox, scenario.EngineLive)
 	f.live.add(cmd)
 }
@@ -99,7 +101,7 @@ func (f *engineFlags) addGuest(cmd *cobra.Command) {
 		&f.guestOld,
 		"guest-old",
 		"",
-		"for the sandbox: the previous release's agent, a WebAssembly file, for upgrade scenarios",
+		"for upgrade scenarios in the sandbox: WebAssembly file of the previous release's agent",
 	)
 }
 

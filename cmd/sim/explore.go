@@ -41,10 +41,11 @@ func exploreCommand() *cobra.Command {
 		Use:   "explore [SCENARIO…]",
 		Short: "Run scenarios with many seeds and group the failures",
 		Long: "Run each scenario with many seeds, and report each kind of failure once: the promise, the job and how\n" +
-			"it broke. For each kind, write a file that reproduces it with the fastest seed found. A summary is\n" +
-			"printed after the last seed, at the time limit, or on Ctrl-C. Without --seeds, the scenarios' own seeds\n" +
-			"are used; with only --for, new seeds are tried until the time is up.\n\n" +
-			"Must-break scenarios are skipped; use sim mutants for those.\n\n" +
+			"the promise broke. For each kind, write a scenario file with the seed that fails in the fewest steps.\n\n" +
+			"A summary is printed after the last seed, at the time limit, or on Ctrl-C. Without --seeds, each\n" +
+			"scenario runs with its own seeds. With --for and no --seeds, new seeds are tried until the time is\n" +
+			"up.\n\n" +
+			"Scenarios that must break a promise (must-break) are skipped; use sim mutants for those.\n\n" +
 			guidedHelp,
 		Example: "  sim explore scenarios/swarm --seeds 20000\n" +
 			"  sim explore scenarios/ --for 10m --first\n" +
@@ -58,7 +59,8 @@ func exploreCommand() *cobra.Command {
 	f.addJobs(cmd, "runs")
 	cmd.Flags().BoolVar(&f.first, "first", false, "stop at the first failure")
 	cmd.Flags().BoolVar(
-		&f.cover, "cover", false, "also count the reactions of actors, which is a little slower; implied by --guided",
+		&f.cover, "cover", false, "also count the distinct reactions of actors (see sim coverage), "+
+			"which is a little slower; implied by --guided",
 	)
 	f.addGuidance(cmd)
 	cmd.Flags().StringVar(&f.out, "out", failuresFolder, `folder for files that reproduce failures; "" for none`)
@@ -101,7 +103,8 @@ func (f *exploreFlags) check() error {
 	case f.duration < 0:
 		return fmt.Errorf("--for %v: want a duration such as 10m", f.duration)
 	case f.guided && f.out == "":
-		return errors.New("--guided needs --out, the only place where new scenarios are saved")
+		return errors.New("--guided needs a folder in --out, " +
+			"because the scenarios that it derives are saved nowhere else")
 	case f.decisions != "" && f.engine.engine() != scenario.EngineModel:
 		return errors.New("--decisions needs --engine model")
 	}

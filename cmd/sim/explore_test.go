@@ -100,7 +100,7 @@ func TestExploreEnds(t *testing.T) {
 		"guided without a folder": {
 			args: []string{tiny, "--guided"},
 			code: exitUsage,
-			err:  "--guided needs --out",
+			err:  "--guided needs a folder in --out",
 		},
 		"no scenario":         {code: exitUsage, err: "name a scenario"},
 		"only what must fail": {args: []string{folder + "/caught"}, code: exitUsage, err: "sim mutants"},

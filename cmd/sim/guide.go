@@ -9,14 +9,16 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/search"
 )
 
-const guidedHelp = "With --guided, half of the runs use new scenarios, derived from runs that reached a new probe or a new\n" +
-	"reaction of an actor, or reached one more often. With --decisions, the branches of the packages actors\n" +
-	"and store guide it in place of reactions. The same seeds give the same search, with any --jobs."
+const guidedHelp = "With --guided, the search is guided by coverage: half of the runs use new scenarios, derived\n" +
+	"from runs that reached a probe or a reaction (see sim coverage) for the first time, or more\n" +
+	"often than before. With --decisions, the code branches of the packages actors and store guide\n" +
+	"the search instead of reactions. The same seeds give the same search, regardless of --jobs."
 
 func (f *exploreFlags) addGuidance(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&f.guided, "guided", false, "derive new scenarios from runs that reached something new")
+	cmd.Flags().BoolVar(&f.guided, "guided", false, "derive new scenarios from runs that increased the coverage")
 	cmd.Flags().StringVar(&f.decisions, "decisions", "",
-		"add the decisions that runs take to this `file`, for sim decisions; needs Go and the sources")
+		"record the code branches that the runs take in this `file`, for sim decisions; "+
+			"needs Go and Orrery's source code")
 }
 
 // generation is how many runs a guided exploration makes before it learns from them. It

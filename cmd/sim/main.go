@@ -75,9 +75,12 @@ func rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "sim",
 		Short: "Deterministic simulator for Orrery clusters",
-		Long: "sim runs scenarios: it simulates a cluster of production actors on a virtual clock, injects faults and\n" +
-			"checks the promises. The same seed gives the same run, byte for byte.\n\n" +
-			"Exit codes: 0 all promises kept, 1 a promise broken or the run interrupted, 2 usage error,\n3 not deterministic.",
+		Long: "sim simulates an Orrery cluster: it runs the production scheduler on a virtual clock, injects faults\n" +
+			"and checks the results. A scenario is a text file that describes the cluster, its jobs and the\n" +
+			"faults. A promise is a property that must hold in every run. The same scenario and seed give the same\n" +
+			"run, byte for byte.\n\n" +
+			"Exit codes: 0 all promises were kept, 1 a promise was broken or the run was interrupted, 2 usage\n" +
+			"error, 3 the same seed gave two different runs.",
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -243,7 +243,7 @@ func TestExitCodesAndOutput(t *testing.T) {
 		"a trace that runs back": {
 			args: []string{"trace", tiny, "--from", "2s", "--to", "1s"},
 			code: 2,
-			err:  "--from 2s --to 1s: want from <= to\n",
+			err:  "--from 2s --to 1s: --from must not be later than --to\n",
 		},
 		"a moment in words": {
 			args: []string{"trace", tiny, "--from", "noon"},

@@ -35,12 +35,15 @@ func mutantsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "mutants [MUTANT…]",
 		Short: "Break each rule on purpose and see which promise catches it",
-		Long: "Enable each knob in turn, and run scenarios until a promise breaks. A knob breaks one rule of a\n" +
-			"component. If a scenario enables only that knob and names the promise that must break, that promise\n" +
-			"has to catch it. Knobs without such a scenario are tried on all other scenarios. A scenario that enables\n" +
-			"several knobs is a separate mutant, named after its file.\n\n" +
-			"A broken promise counts only if the same run keeps it with all rules intact.\n\n" +
-			"A mutant that no promise catches is a hole. The knob canary must be caught with every seed.",
+		Long: "Test the simulator's own checks. A knob is a switch that breaks one rule of a component on purpose,\n" +
+			"and a mutant is the scheduler with a knob enabled. For each mutant, run scenarios until a promise\n" +
+			"breaks, and so catches the mutant.\n\n" +
+			"If a scenario enables only that knob and names the promise that must break, that promise has to catch\n" +
+			"the mutant. Knobs without such a scenario are tried on all other scenarios. A scenario that enables\n" +
+			"several knobs is a separate mutant, named after its file. A broken promise counts only if the same\n" +
+			"run without the knobs keeps that promise.\n\n" +
+			"A mutant that no promise catches is reported as a hole in the checks. The knob named canary must be\n" +
+			"caught with every seed.",
 		Example: "  sim mutants\n" +
 			"  sim mutants ack-before-commit vote-twice --format json",
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
@@ -49,14 +52,16 @@ func mutantsCommand() *cobra.Command {
 		&f.seeds,
 		"seeds",
 		0,
-		"maximum number of seeds per scenario; 0 for all seeds of a scenario written for the knob, and 20 of others",
+		"maximum number of seeds per scenario; 0 means all seeds of a scenario written for the knob, "+
+			"and 20 seeds of any other",
 	)
 	cmd.Flags().DurationVar(&f.duration, "for", time.Minute, "time limit per mutant; each gets at least one seed")
 	f.addJobs(cmd, "mutants")
 	cmd.Flags().StringVar(&f.scenarios, "scenarios", "scenarios", "folder of the scenarios")
 	f.addFormat(cmd, "text, json (one object per line) or markdown", "text", "json", "markdown")
 	cmd.Flags().StringVar(
-		&f.into, "into", "", "with markdown: write the table between the engine's markers in this file",
+		&f.into, "into", "", "with --format markdown: write the table into this file, "+
+			"between the marker comments for the engine",
 	)
 	f.engine.add(cmd)
 	return cmd

@@ -23,15 +23,17 @@ func pairsCommand() *cobra.Command {
 	var f pairsFlags
 	cmd := &cobra.Command{
 		Use:   "pairs",
-		Short: "List what generated scenarios have not tried on waiting or running work",
-		Long: "Run the scenarios of sim random, and note each event that meets an open execution: a command of a client,\n" +
-			"the edit of a key, a fault or a restore. For each state of an execution, print how many events have not\n" +
-			"met it. Promises are not reported; sim random does that.",
+		Short: "List the pairs of execution state and event that random scenarios miss",
+		Long: "Run the scenarios of sim random, and record which events happen while an execution is waiting or\n" +
+			"running. An event is a client's command, an edit of a job's key, a fault or a restore. For each state\n" +
+			"of an execution, print the events that never happened in that state. Broken promises are not\n" +
+			"reported; use sim random for that.",
 		Example: "  sim pairs --seeds 2000\n  sim pairs --seeds 5001..7000 --all",
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return f.run(cmd) },
 	}
-	cmd.Flags().Var(&f.seeds, "seeds", "how many scenarios, or a range of their numbers (default: 500)")
+	cmd.Flags().Var(&f.seeds, "seeds", "number of scenarios, or a range of scenario numbers such as 1..50 "+
+		"(default: 500)")
 	cmd.Flags().BoolVar(&f.all, "all", false, "name every unreached event, instead of the first few")
 	f.addJobs(cmd, "runs")
 	f.engine.add(cmd)

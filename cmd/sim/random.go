@@ -26,18 +26,20 @@ func randomCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "random",
 		Short: "Generate and run random scenarios",
-		Long: "Generate and run random scenarios that use the whole language: members, jobs with all their options,\n" +
-			"clients, steps and faults. The first scenario with each kind of failure is shrunk and printed. Within a\n" +
-			"release, the same number always gives the same scenario.\n\n" + guidedHelp,
+		Long: "Generate and run random scenarios that use the whole scenario language: members, jobs with all their\n" +
+			"options, clients, steps and faults. For each kind of failure, the first failing scenario is shrunk\n" +
+			"and printed. Scenarios are numbered: within a release, the same number always gives the same\n" +
+			"scenario.\n\n" + guidedHelp,
 		Example: "  sim random --for 1h\n  sim random --for 10m --from 5000 --first\n" +
 			"  sim random --guided --decisions out/decisions.json\n  sim random --from 5000 --print",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd) },
 	}
-	cmd.Flags().DurationVar(&f.duration, "for", 10*time.Minute, "time limit; with --seeds, only if it is given")
+	cmd.Flags().DurationVar(&f.duration, "for", 10*time.Minute, "time limit; the default does not apply with --seeds")
 	cmd.Flags().Uint64Var(&f.from, "from", 1, "number of the first scenario")
 	cmd.Flags().Var(
-		&f.seeds, "seeds", "how many scenarios, or a range of their numbers (default: as many as fit into --for)",
+		&f.seeds, "seeds", "number of scenarios, or a range of scenario numbers such as 1..50 (default: "+
+			"as many as fit into --for)",
 	)
 	cmd.Flags().DurationVar(
 		&f.shrinkFor, "shrink", time.Minute, "time limit for shrinking each kind of failure; 0 for none",

@@ -35,16 +35,17 @@ func replayCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "replay FILE...",
 		Short: "Replay members' recordings and check the promises",
-		Long: "Feed the recorded input of members to their actors again, and compare the decisions. If they differ,\n" +
-			"the first such step is printed with its input, the recorded decision and the new one. A recording that\n" +
-			"ends with a panic reproduces it.\n\n" +
-			"Then check the promises over all recordings together, as `sim run` does, and list what the recordings\n" +
-			"cannot show. Times are times of day in UTC. The exit code is 1 if a decision differs or a promise was\n" +
-			"broken.\n\n" +
-			"FILE is a file from `orrery recording save`, or the folder recording in a member's data directory. It\n" +
-			"must come from the same build as this sim; the packages include a matching one.\n\n" +
-			"--scenario also writes a scenario that resembles the recorded run, with its members, jobs, requests and\n" +
-			"faults, for sim run, sim cause and sim shrink. --knob breaks a rule during the replay; see `sim mutants`.",
+		Long: "Feed the recorded input of members to their actors again, and compare the new decisions with the\n" +
+			"recorded ones. If they differ, print the first such step with its input and both decisions. If a\n" +
+			"recording ends with a panic, the replay reproduces the panic.\n\n" +
+			"Then check the promises over all recordings together, as `sim run` does, and list what cannot be\n" +
+			"checked from the recordings. Times are times of day in UTC. The exit code is 1 if a decision differs\n" +
+			"or a promise was broken.\n\n" +
+			"FILE is a file from `orrery recording save`, or the folder `recording` in a member's data directory.\n" +
+			"The member and this sim must come from the same build; the packages include a matching sim.\n\n" +
+			"--scenario also writes a scenario that resembles the recorded run, with its members, jobs, requests\n" +
+			"and faults, for use with sim run, sim cause and sim shrink. --knob breaks a rule on purpose during\n" +
+			"the replay; see `sim mutants`.",
 		Example: "  sim replay orrery-20260102-150405.recording\n" +
 			"  sim replay incident.recording --scenario incident && sim run incident --seeds 1..50\n" +
 			"  sim replay /var/lib/orrery/recording --member m1",
@@ -52,7 +53,7 @@ func replayCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
 	cmd.Flags().StringVar(&f.member, "member", "", "replay only this member")
-	cmd.Flags().StringSliceVar(&f.knobs, "knob", nil, "break this rule; repeatable")
+	cmd.Flags().StringSliceVar(&f.knobs, "knob", nil, "knob to enable, which breaks one rule on purpose; repeatable")
 	cmd.Flags().StringVar(
 		&f.scenario,
 		"scenario",

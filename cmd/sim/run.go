@@ -32,10 +32,11 @@ func runCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run [SCENARIO…]",
 		Short: "Run scenarios and check their promises",
-		Long: "Run scenarios and check their promises. SCENARIO is a file (the extension is optional), a folder, or -\n" +
-			"for standard input. Without --seed or --seeds, each scenario runs with its first seed.\n\n" +
-			"A must-break scenario passes if its promise breaks. With several seeds, at least one must break it,\n" +
-			"and each expected probe must be reached by at least one.\n\n" +
+		Long: "Run scenarios and check their promises. SCENARIO is a file (the extension is optional), a folder, or\n" +
+			"- for standard input. Without --seed or --seeds, each scenario runs with its first seed.\n\n" +
+			"A scenario with a must-break line passes if the named promise breaks. With several seeds, at least\n" +
+			"one seed must break that promise, and at least one seed must reach each probe (a named rare\n" +
+			"situation) that the scenario expects.\n\n" +
 			"With --engine sandbox, each member is the complete agent, with the real raft and serf, in a virtual\n" +
 			"machine. That is slower than the model, but just as deterministic.\n\n" +
 			"With --engine live, real agents run on this machine and are really killed, paused and partitioned.\n" +
@@ -54,7 +55,8 @@ func runCommand() *cobra.Command {
 	cmd.Flags().Var(&f.seed, "seed", "seed for all random choices")
 	cmd.Flags().Var(&f.seeds, "seeds", "range of seeds, such as 1..50")
 	cmd.Flags().BoolVar(&f.twice, "twice", false, "run each scenario twice and compare the trace hashes")
-	cmd.Flags().BoolVar(&f.guards, "guards", false, "run only the scenarios that expect a probe, and fail if even a single seed misses it")
+	cmd.Flags().BoolVar(&f.guards, "guards", false, "run only the scenarios that expect a probe, "+
+		"and fail unless every seed reaches the probe")
 	addAllPromisesFlag(cmd, &f.allPromises)
 	f.addFormat(cmd, "text, json (one object per line) or junit", "text", "json", "junit")
 	f.addJobs(cmd, "runs; always 1 with --engine live")
@@ -65,7 +67,7 @@ func runCommand() *cobra.Command {
 // addSetFlag lets a command take a set instead of scenario names.
 func addSetFlag(cmd *cobra.Command, set *string) {
 	cmd.Flags().StringVar(
-		set, "set", "", "select the scenarios of this set, such as smoke; without arguments, from all scenarios",
+		set, "set", "", "select the scenarios of this set, such as smoke; without SCENARIO, select from all scenarios",
 	)
 }
 

@@ -247,10 +247,10 @@ func listCommand() *cobra.Command {
 	var set string
 	cmd := &cobra.Command{
 		Use:   "list [SCENARIO…]",
-		Short: "List scenarios with a description",
-		Long: "List scenarios with their cluster size, length, sets and description. The default is the folder\n" +
-			"scenarios or, if it does not exist, the built-in scenarios. Those run from any folder, and sim show\n" +
-			"prints them.",
+		Short: "List scenarios and their descriptions",
+		Long: "List scenarios with their cluster size, length, sets and description. Without SCENARIO, list the\n" +
+			"folder `scenarios` or, if that folder does not exist, the scenarios that are built into sim. You can\n" +
+			"run built-in scenarios from any folder, and print them with sim show.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			scenarios, err := loadSet(args, set, cmd.InOrStdin())
 			t := printer.Table{NoTruncate: true}

@@ -32,13 +32,13 @@ func shrinkCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "shrink SCENARIO",
 		Short: "Reduce a failing scenario to a minimal one",
-		Long: "Remove or reduce a failing scenario's faults, jobs, clients, members, options and time, for as long as\n" +
-			"the promise still breaks in the same way. Random faults are replaced by the faults that they injected.\n" +
-			"The result is a scenario file, ready for scenarios/bugs/.\n\n" +
-			"If the scenario enables a knob, the knob must be the cause: candidates that also fail without it are\n" +
-			"rejected.\n\n" +
-			"Shrinking ends when nothing more can be removed, or after --for. If interrupted, it writes the smallest\n" +
-			"scenario found so far.",
+		Long: "Remove or reduce a failing scenario's faults, jobs, clients, members, options and time, for as long\n" +
+			"as the promise still breaks in the same way. Random faults are replaced by the faults that they\n" +
+			"injected. The result is a scenario file, ready for scenarios/bugs/.\n\n" +
+			"If the scenario enables a knob (a switch that breaks one rule on purpose), the knob must remain the\n" +
+			"cause of the failure: a smaller scenario is rejected if it also fails without the knob.\n\n" +
+			"Shrinking ends when nothing more can be removed, or after --for. If interrupted, it writes the\n" +
+			"smallest scenario found so far.",
 		Example: "  sim shrink scenarios/leader-failover --seed 7 -o scenarios/bugs/012-lost-result\n" +
 			"  sim shrink scenarios/must-fail/vote-twice --for 30s\n" +
 			"  sim shrink scenarios/swarm --seed 4711 --promise result-kept --jobs 8",
@@ -107,7 +107,8 @@ func (f *shrinkFlags) run(cmd *cobra.Command, args []string) error {
 	}
 	small, err := shrink.Shrink(j.prepare(found), j.firstFailing, progress.show)
 	if errors.Is(err, shrink.ErrHolds) && j.bug == nil {
-		lost := fmt.Errorf("%s breaks %s with seed %d, but not after printing and parsing it",
+		lost := fmt.Errorf("%s breaks %s with seed %d, but no longer does once the scenario is printed and parsed "+
+			"again, so it cannot be shrunk",
 			title(s), promise.Title(found.promise), found.seed)
 		return f.early(cmd.Context(), ctx, s, lost)
 	}

@@ -55,9 +55,9 @@ func traceCommand() *cobra.Command {
 	}
 	cmd.Flags().Var(&f.seed, "seed", "seed (default: the scenario's first seed)")
 	cmd.Flags().StringVar(&f.member, "member", "", "only records of this member or client")
-	cmd.Flags().StringVar(&f.actor, "actor", "", "only records of this actor, or to this peer")
+	cmd.Flags().StringVar(&f.actor, "actor", "", "only records of this actor, or of messages to this peer")
 	cmd.Flags().StringSliceVar(&f.kinds, "kind", nil, "only records of these kinds: "+strings.Join(kinds(), ", "))
-	cmd.Flags().StringVar(&f.job, "job", "", "only records that name this job, or one of this family")
+	cmd.Flags().StringVar(&f.job, "job", "", "only records that name this job, or any job of this family")
 	cmd.Flags().Uint64Var(&f.execution, "execution", 0, "only records that name this execution, or one of its attempts")
 	cmd.Flags().StringVar(&f.match, "match", "", "only records that contain this text, such as a message type")
 	cmd.Flags().Var(&f.from, "from", "start at this virtual time")
@@ -93,7 +93,7 @@ func kinds() []string {
 
 func (f *traceFlags) check() error {
 	if f.to.set && f.to.at < f.from.at {
-		return fmt.Errorf("--from %v --to %v: want from <= to", f.from.at, f.to.at)
+		return fmt.Errorf("--from %v --to %v: --from must not be later than --to", f.from.at, f.to.at)
 	}
 	for _, kind := range f.kinds {
 		if !slices.Contains(kinds(), kind) {

@@ -136,7 +136,7 @@ func TestTraceErrors(t *testing.T) {
 		"effects of nothing":  {[]string{"--effects", "100000000"}, "there is no step 100000000: the run has "},
 		"causes of a member":  {[]string{"--cause", "5", "--member", "m1"}, "[cause member]"},
 		"causes and effects":  {[]string{"--cause", "5", "--effects", "5"}, "[cause effects]"},
-		"backwards":           {[]string{"--from", "5s", "--to", "4s"}, "want from <= to"},
+		"backwards":           {[]string{"--from", "5s", "--to", "4s"}, "--from must not be later than --to"},
 		"no such job, a note": {[]string{"--job", "no-such-job"}, "records matches"},
 		"at no time, a note":  {[]string{"--from", "10h"}, "times: 00:00:00.000 to 00:0"},
 	}
