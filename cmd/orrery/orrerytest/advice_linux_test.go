@@ -25,7 +25,7 @@ func TestABackfillNeverAdvisesToRepeatSettledDates_long(t *testing.T) {
 	s.do("execution list ledger --during 2024-03", "when executions were created.*--date")
 
 	s.pipe("", "execution done ledger", exit.Usage, `\d+ \(2024-03-01\)`, "or --date")
-	s.pipe("", "execution done ledger --date 2024-03-09", exit.NotFound, "left undone for 2024-03-09")
+	s.pipe("", "execution done ledger --date 2024-03-09", exit.NotFound, "in need of repair for 2024-03-09")
 	s.pipe("", "execution done ledger --date March", exit.Usage, "--date")
 	s.pipe("", "execution done 1 --date 2024-03-01", exit.Usage, "--date needs JOB alone")
 	s.do("execution done ledger --date 2024-03-01", `marked execution \d+ of ledger for 2024-03-01 as done`)

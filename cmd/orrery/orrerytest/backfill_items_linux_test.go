@@ -48,7 +48,7 @@ func TestABackfillRepeatsOnlyFailedItems_long(t *testing.T) {
 
 	const repeat = "job backfill first --failed "
 	s.do(repeat+"--dry-run", `REPAIRS`, `first +1 `, `extract +2 .* 2\n`, `load +1 .* 1\n`, `report +1 .* 1\n`)
-	s.pipe("", repeat+"--wait", exit.Failed, "2 of 10 runs did not succeed", `load .* 2024-03-03`)
+	s.pipe("", repeat+"--wait", exit.Failed, "2 of 10 executions did not succeed", `load .* 2024-03-03`)
 	expectRuns(s,
 		"first.1", "extract.1a", "extract.1b", "extract.1c", "load.1a", "load.1b", "load.1c", "report.1",
 		"extract.2a", "load.2a", "load.2b", "report.2",

@@ -20,7 +20,7 @@ func TestABackfillPassesItsDatesAlongTheChain_long(t *testing.T) {
 	s.untilFile("publish", "2024-03-04", "2024-03-01", "2024-02-29")
 	s.do("job history publish", `DATE +CPU +MEMORY\n`, `2024-02-29 +\S+ +\S+\n`)
 	s.pipe(
-		"", "job backfill ledger --from 2024-03-05 --to 2024-03-06 --wait", exit.Failed, "1 of 3 runs did not succeed",
+		"", "job backfill ledger --from 2024-03-05 --to 2024-03-06 --wait", exit.Failed, "1 of 3 executions did not succeed",
 	)
 	s.pipe("", "job backfill ledger --from 2020-01-01 --to 2024-03-06", exit.Usage, "512")
 }
@@ -33,7 +33,7 @@ func TestACancelledBackfillStrandsNothing(t *testing.T) {
 	s.do("job backfill slow --cancel")
 	s.until("job backfill slow -o json", `"running": 2`, `"cancelled": 3`)
 	s.do("job backfill slow --cancel --running")
-	s.pipe("", "job backfill slow --wait", exit.Failed, "5 of 5 runs did not succeed")
+	s.pipe("", "job backfill slow --wait", exit.Failed, "5 of 5 executions did not succeed")
 	s.pipe("", "status", exit.Failed, "running or waiting executions: 0", "for 2020-01-01", "for 2021-01-01")
 }
 
@@ -48,7 +48,7 @@ func TestABackfillKnowsItsFailedDates_long(t *testing.T) {
 		"",
 		"job backfill load --from 2024-03-01 --to 2024-03-03 -p tag=x --wait",
 		exit.Failed,
-		"2 of 6 runs did not succeed",
+		"2 of 6 executions did not succeed",
 		`check .* 2024-03-01,2024-03-03`,
 	)
 	s.do("job backfill check", "check did not succeed for 2024-03-01, 2024-03-03", "job retry check --all")
@@ -62,7 +62,7 @@ func TestABackfillKnowsItsFailedDates_long(t *testing.T) {
 		"",
 		"job backfill stops --from 2024-03-01 --to 2024-03-04 --stop-on-failure --wait",
 		exit.Failed,
-		"3 of 4 runs did not succeed",
+		"3 of 4 executions did not succeed",
 	)
 	s.do("job dismiss stops --date 2024-03-02")
 	s.do("job backfill stops", "did not succeed for 2024-03-03, 2024-03-04", "--state cancelled,skipped")

@@ -46,7 +46,7 @@ func TestWithoutAToken(t *testing.T) {
 		{
 			ci: "true",
 			want: agent.URL +
-				" requires an API token: set ORRERY_ID_TOKEN for a pipeline that a scope lists, or ORRERY_TOKEN",
+				" requires an API token: set ORRERY_TOKEN or, if a scope lists this CI pipeline, ORRERY_ID_TOKEN",
 		},
 		{token: "wrong", want: "not let in: Bearer wrong"},
 	} {

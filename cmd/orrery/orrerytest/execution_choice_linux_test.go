@@ -27,7 +27,7 @@ func TestDoneTakesAJobWithOneUndoneExecution(t *testing.T) {
 	s.pipe("", "execution done load", exit.Usage, "expected one of these IDs")
 	s.do("execution done " + s.latest("load", "failed"))
 	s.do("execution get "+first, `repaired_by: "`+s.id("execution done load"))
-	s.pipe("", "execution done load", exit.NotFound, "has no execution left undone")
+	s.pipe("", "execution done load", exit.NotFound, "has no execution in need of repair")
 }
 
 func TestReleaseTakesAJobWithOneHeldExecution_long(t *testing.T) {

@@ -35,7 +35,7 @@ func TestWaitForJobWithoutHistory(t *testing.T) {
 	}{
 		{
 			`{"name":"a","history":0,"status":"success"}`,
-			"execution 5 has ended; the job keeps no history, and its latest run ended with status succeeded",
+			"execution 5 has ended; the job keeps no history, and its latest execution ended with status succeeded",
 			exit.OK,
 		},
 		{`{"name":"a","history":0,"status":"failed"}`, "ended with status failed", exit.Failed},

@@ -82,12 +82,12 @@ func TestATypoInANameIsSaid(t *testing.T) {
 	s.apply(
 		`[{resource: shop-db, capacity: 1}, {name: vacuum, schedule: "@daily", uses: {shop-db: 1}, command: "true"}]`,
 	)
-	s.do("resource set shop-bd 0", `it is new, and no job uses it, so it holds nothing back: did you mean shop-db\?`)
+	s.do("resource set shop-bd 0", `it is new, and no job uses it, so its capacity has no effect: did you mean shop-db\?`)
 	s.do("resource set shop-bd 0", `shop-bd: no job uses it`)
 	s.do("resource set shop-db 0", `capacity 0[^\n]*\n$`)
 	s.pipe("a long value", "secret set db-password", exit.OK, `is set\n$`)
 	s.pipe("another value", "secret set db-pasword", exit.OK,
-		`it is new, and replaces none: did you mean db-password\?`)
+		`no secret had this name, so a new one was created: did you mean db-password\?`)
 	s.pipe("another value", "secret set db-password", exit.OK, `is set\n$`)
 }
 

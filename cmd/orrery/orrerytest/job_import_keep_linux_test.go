@@ -22,7 +22,7 @@ func TestAnImportKeepsWhatItsFileCannotSay(t *testing.T) {
 		crontab,
 		exit.OK,
 		"unchanged: 1 definition",
-		"job backup keeps owner, disabled, retries, executor_config.mem_limit, days, overlap, queue_limit, notify\n",
+		"job backup keeps these settings from the cluster: owner, disabled, retries, executor_config.mem_limit, days, overlap, queue_limit, notify\n",
 	)
 	s.pipe(noMail+"0 4 * * * backup", crontab, exit.OK, "update +backup +schedule,metadata,executor_config ")
 	after := s.do("job export backup")
@@ -30,9 +30,9 @@ func TestAnImportKeepsWhatItsFileCannotSay(t *testing.T) {
 		t.Errorf("before:\n%s\nafter:\n%s", before, after)
 	}
 	s.pipe(noMail+"0 4 * * * backup", crontab+" --watch "+s.dir+" --ping "+examplePing, exit.OK,
-		"loses retries: ", "loses overlap: ", "loses executor_config.mem_limit: ",
-		"keeps owner, disabled, days, notify\n")
-	s.pipe(noMail+"0 4 * * * backup", crontab, exit.OK, "keeps owner, disabled, days, notify\n")
+		"loses its setting retries: ", "loses its setting overlap: ", "loses its setting executor_config.mem_limit: ",
+		"keeps these settings from the cluster: owner, disabled, days, notify\n")
+	s.pipe(noMail+"0 4 * * * backup", crontab, exit.OK, "keeps these settings from the cluster: owner, disabled, days, notify\n")
 
 	const checks = "job import healthchecks - --apply"
 	s.pipe(`{"checks": [{"slug": "sync", "tags": "a", "status": "paused", "timeout": 60, "grace": 60, "uuid": "c3a9e0f4-6b2d-4e18-a7c5-90d1f8b24e37"}]}`, checks, exit.OK, "create")
@@ -42,13 +42,13 @@ func TestAnImportKeepsWhatItsFileCannotSay(t *testing.T) {
 		checks,
 		exit.OK,
 		"update +sync +disabled,metadata ",
-		"keeps owner, executor_config.uuid, notify\n",
+		"keeps these settings from the cluster: owner, executor_config.uuid, notify\n",
 	)
 
 	const dkron, job = "job import dkron - --apply", `[{"name": "old", "schedule": "@every 1h", "concurrency": "forbid", "executor": "shell", "executor_config": {"command": "date"}`
 	s.pipe(job+`, "displayname": "Old"}]`, dkron, exit.OK)
 	edit("old", "concurrency: forbid", "overlap: queue\ntimeout: 1h\nnotify: {when: [failure]}")
-	s.pipe(job+"}]", dkron, exit.OK, "keeps overlap, timeout, notify\n")
+	s.pipe(job+"}]", dkron, exit.OK, "keeps these settings from the cluster: overlap, timeout, notify\n")
 	s.do("job export old", "^name: old\nschedule:", "overlap: queue", "failure")
 
 	s.apply("{calendar: closed, description: ours, dates: [01-01]}")

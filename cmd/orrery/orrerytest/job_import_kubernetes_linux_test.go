@@ -26,7 +26,7 @@ func TestThePrintedStepsSwitchFromCronJobs(t *testing.T) {
 
 	const again = "job import kubernetes - --apply"
 	s.apply(jobs+"owner: ann\n", "update")
-	s.pipe(manifest, again, exit.OK, "unchanged", "keeps owner\n")
+	s.pipe(manifest, again, exit.OK, "unchanged", "keeps these settings from the cluster: owner\n")
 	s.pipe(cronJobManifest("shop", "report", ""), again, exit.OK, "update +report +overlap,queue_keep ")
 }
 

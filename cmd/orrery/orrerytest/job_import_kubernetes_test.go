@@ -34,12 +34,12 @@ func TestImportKubernetes(t *testing.T) {
 	for _, want := range []string{
 		`(?s)name: shop-report\n.*\nkubernetes:\n.*kubernetes-namespace: "?shop:1"?\n  pool: batch\n`,
 		"name: bank-report\n",
-		"not a CronJob of batch/v1: Role\n",
+		"not batch/v1 CronJobs: Role\n",
 		`"bank/report" is skipped: stdin already defines the job bank-report`,
 		`"shop/broken" is skipped: spec.suspend: expected true or false`,
 		"shop-report, bank-report, idle: no timeZone",
 		"idle: no namespace",
-		"a member with its kubernetes-namespace: bank, shop\n",
+		"a member whose kubernetes-namespace is the job's namespace: bank, shop\n",
 		"no enabled job matches. That is expected",
 		`\n2 skipped \(see above\), all others converted\n$`,
 		"--jobs shop-report,bank-report &&\n.*job apply.* &&\n.*patch cronjob report -n bank .* &&\n" +

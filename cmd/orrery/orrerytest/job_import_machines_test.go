@@ -54,7 +54,7 @@ func TestALineKeepsItsJob(t *testing.T) {
 	s.do("job export site", `0 5 \* \* \*`, "backup.sh www")
 
 	s.pipe("0 3 * * * backup.sh --fast db\n0 5 * * * backup.sh www\n", again, exit.OK,
-		`replaces the command of job backup, which was "backup.sh db"`, "keep running: db1-backup\n")
+		`replaces the command of job backup, which was "backup.sh db"`, "still scheduled: db1-backup\n")
 	s.wantJobs("backup db1-backup site")
 }
 
@@ -112,7 +112,7 @@ func TestAnImportUndoesNoEditOfAJob(t *testing.T) {
 		t.Errorf("it prints %s", out)
 	}
 	s.apply(strings.Replace(s.do("job export"), "backup.sh", "backup.sh --verify", 1))
-	s.pipe(line, again, exit.OK, "job backup keeps its edited command", "unchanged: 1")
+	s.pipe(line, again, exit.OK, "job backup keeps its command as edited in Orrery", "unchanged: 1")
 	s.pipe(line, importOf+"--check --machine a", exit.OK, "ok, but the job differs from the line in command")
 
 	changed := strings.Replace(line, "A=1", "A=2", 1)
@@ -121,7 +121,7 @@ func TestAnImportUndoesNoEditOfAJob(t *testing.T) {
 	s.do("job export", `A: "2"`, "--verify")
 
 	s.apply(strings.Replace(s.do("job export"), `A: "2"`, `A: "3"`, 1))
-	s.pipe(line, again, exit.Conflict, "stdin:2 has changed its env, and so has an edit of its job backup")
+	s.pipe(line, again, exit.Conflict, "stdin:2 has changed its env, which conflicts with an edit of its job backup")
 	s.pipe(line, again+" --replace", exit.OK)
 	s.do("job export", `A: "1"`, "--verify")
 	s.pipe(line, again+" --replace --job backup", exit.OK)
@@ -206,11 +206,11 @@ func TestALineInAnotherFileIsNeitherDoubledNorLost(t *testing.T) {
 	s.pipe("0 2 * * * tidy\n", again+"-", exit.Conflict, "may be an edit of tidy")
 
 	s.writeCrontab("cron.d/x", "# 0 1 * * * root dump\n")
-	s.pipe("", again+first, exit.Failed, "keep running: x-dump")
+	s.pipe("", again+first, exit.Failed, "still scheduled: x-dump")
 	if err := os.Rename(s.writeCrontab("cron.d/x", "0 9 * * * root other\n"), first+"2"); err != nil {
 		t.Fatal(err)
 	}
-	s.do(again+filepath.Dir(first), "keep running: x-dump")
+	s.do(again+filepath.Dir(first), "still scheduled: x-dump")
 }
 
 func TestACopyOfAJobDoesNotTakeItsLine(t *testing.T) {
@@ -239,7 +239,7 @@ func TestOtherImportsReplaceNoJobOfACrontab(t *testing.T) {
 	s := newMemorySession(t)
 	s.pipe(sameOnEach, importOf+"--apply", exit.OK)
 	const check = `{"checks": [{"slug": "backup", "timeout": 60, "grace": 60, "uuid": "c3a9e0f4-6b2d-4e18-a7c5-90d1f8b24e37"}]}`
-	s.pipe(check, "job import healthchecks - --apply", exit.Conflict, "members run the job backup")
+	s.pipe(check, "job import healthchecks - --apply", exit.Conflict, "backup already exists, and members would stop")
 	s.pipe(`[{"name": "backup", "schedule": "@daily", "executor": "shell", "executor_config": {"command": "date"}}]`,
 		"job import dkron - --apply", exit.Conflict, "job backup was imported from stdin")
 	s.pipe(`{"apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": "backup", "namespace": "shop"}, "spec": {"schedule": "@daily",
@@ -279,11 +279,11 @@ func TestCheckComparesACrontabWithTheCluster(t *testing.T) {
 	s.pipe(sameOnEach, check, exit.Failed, "stdin:1 +- +has no job", "keep the crontabs")
 	s.pipe(sameOnEach, importOf+"--apply --machine a", exit.OK)
 	s.pipe(sameOnEach, check, exit.OK, "stdin:1 +backup +ok", "a runs each of these lines")
-	s.pipe("0 3 * * * backup.sh\n", check, exit.OK, "keep running: logrotate")
+	s.pipe("0 3 * * * backup.sh\n", check, exit.OK, "still scheduled: logrotate")
 	s.pipe(sameOnEach+"@daily new\n", check+" --job backup", exit.OK)
 	s.pipe("# nothing\n", check, exit.Failed, "found no line")
 	s.pipe(sameOnEach+"61 * * * * never\n", check, exit.Failed, "stdin:3: is skipped")
-	s.pipe(sameOnEach, importOf+"--check --machine m9", exit.NotFound, "no member m9 is alive")
+	s.pipe(sameOnEach, importOf+"--check --machine m9", exit.NotFound, "no member named m9 is alive")
 
 	imported := s.do("job export backup")
 	for edit, want := range map[[2]string]string{

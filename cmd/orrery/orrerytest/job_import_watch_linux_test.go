@@ -47,7 +47,7 @@ func TestWatchWritesCrontabsThatKeepTheirNames(t *testing.T) {
 			"cron.d crontabs --prefix db1- --watch new --ping " + examplePing,
 			exit.OK,
 			`(?s)name: db1-shop-backup.*executor: elsewhere.*name: db1-backup.*` +
-				me + `: its last line had no line end`,
+				me + `: the last line did not end with a newline`,
 		},
 		{"new/cron.d new/crontabs --job db1-backup", exit.OK, `^name: db1-backup\n(?:[^-].*\n)*  su: ` + me + `\n`},
 		{"new/cron.d --job backup", exit.NotFound, "expected one of db1-shop-backup"},

@@ -94,7 +94,7 @@ command: |
 	s.do("job delete shards --yes")
 	s.do("archive flush")
 	search()
-	s.pipe("", "execution logs 1 --attempt 3", exit.Usage, "no item has had so many")
+	s.pipe("", "execution logs 1 --attempt 3", exit.Usage, "no item has had that many attempts")
 	s.pipe("", "execution logs 1.7 --attempt 0", exit.Usage, "expected a number from 1")
 }
 
@@ -114,6 +114,6 @@ func TestBothEndsOfAHugeOutputAreSearched_long(t *testing.T) {
 	s.apply(`{name: flood, schedule: "@manually", command: "echo ERROR 1; yes $(seq 99) | head -c 80M; echo ERROR 2"}`)
 	s.do("job run flood")
 	s.do("execution wait flood")
-	s.do("logs --grep ERROR", "ERROR 1", "ERROR 2", "incomplete search", "lacks output of execution 1 ")
-	s.do("logs --tail 1", "ERROR 2", "lacks output of execution 1 ")
+	s.do("logs --grep ERROR", "ERROR 1", "ERROR 2", "incomplete search", "output is missing from execution 1 ")
+	s.do("logs --tail 1", "ERROR 2", "output is missing from execution 1 ")
 }

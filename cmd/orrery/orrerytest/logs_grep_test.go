@@ -72,7 +72,7 @@ func servePast(t *testing.T) {
 func TestLogsSayWhatTheyLack(t *testing.T) {
 	servePast(t)
 	lacks := []string{
-		"complete only since 2020-03-01", "lacks output of 2 executions", "execution 2 of a: ",
+		"complete only since 2020-03-01", "output is missing from 2 executions", "execution 2 of a: ",
 		"no longer a member", "execution 3 of a: ", "only its end",
 	}
 	for flags, want := range map[string]struct {
@@ -84,7 +84,7 @@ func TestLogsSayWhatTheyLack(t *testing.T) {
 			"a | ERROR 1.1\na | ERROR 1.2\na | ERROR 3.1\n",
 			append(lacks, "incomplete search: found 3 lines in 2 of 3 executions; 2 could not be searched fully"),
 		},
-		"a* --grep ERROR --limit 1": {"a | ERROR 3.1\n", []string{"finds no deleted or renamed jobs"}},
+		"a* --grep ERROR --limit 1": {"a | ERROR 3.1\n", []string{"does not match deleted or renamed jobs"}},
 		"--since 7d --limit 1":      {"a | ERROR 3.1\n", []string{"only the latest 1 execution;"}},
 	} {
 		stdout, stderr, code := run(t, "", append([]string{"logs"}, strings.Fields(flags)...)...)
@@ -104,10 +104,10 @@ func TestLogsRejectFlagsThatDoNotFit(t *testing.T) {
 	for flags, want := range map[string]string{
 		"--grep (":              "missing closing )",
 		"--grep=":               "expected a regular expression",
-		"-i":                    "expected --grep",
+		"-i":                    "needs --grep",
 		"--limit 0":             "expected 1 to",
-		"--grep x -n 5":         "only one of them",
-		"-f --until 1h":         "only one of them",
+		"--grep x -n 5":         "cannot be combined with",
+		"-f --until 1h":         "cannot be combined with",
 		"--since 1h --until 2h": "expected a time after",
 	} {
 		_, stderr, code := run(t, "", append([]string{"logs"}, strings.Fields(flags)...)...)

@@ -247,7 +247,7 @@ func TestLogsLimitConcurrentOutputs(t *testing.T) {
 	if n := len(slices.Compact(got)); n != maxFollowed+20 {
 		t.Errorf("%d outputs are shown", n)
 	}
-	if stderr, _ := stop(); !strings.Contains(stderr, "following 100 executions, the maximum") {
+	if stderr, _ := stop(); !strings.Contains(stderr, "following 100 executions, which is the maximum") {
 		t.Errorf("it prints %q", stderr)
 	}
 }

@@ -97,10 +97,10 @@ func TestAnAssistantReadsButChangesNothing_alone(t *testing.T) {
 	c.ask("job", arguments{"job": "invoices"}, "name: invoices", "redacted")
 	c.ask("logs", arguments{"failed": true}, "ledger is locked")
 	c.ask(
-		"logs", arguments{"job": "chatty"}, `100000\n\s*\(the last \d+ of \d+ bytes: set job, failed, since or limit\)`,
+		"logs", arguments{"job": "chatty"}, `100000\n\s*\(truncated to the last \d+ of \d+ bytes: set job, failed, since or limit\)`,
 	)
 	c.ask("next", arguments{"job": "invoices", "count": 1}, `01-01 03:00`)
-	c.ask("next", arguments{"schedule": "@hourly", "count": 10000}, `\(the first \d+ of \d+ bytes: lower count\)`)
+	c.ask("next", arguments{"schedule": "@hourly", "count": 10000}, `\(truncated to the first \d+ of \d+ bytes: lower count\)`)
 	slow := "{name: slow, schedule: '@every 10s', overlap: skip, command: x}"
 	remote := c.ask("rehearse", arguments{"for": "1h", "definitions": slow}, "^before: .*\nafter: ", `~slow +360 `)
 	c.ask("plan", arguments{"definitions": "{name: invoices, schedule: '@daily', command: x}", "prune": true},

@@ -182,7 +182,7 @@ func TestRehearseComparesChanges(t *testing.T) {
 		"there is no member \"db9\"":                  {"--fault", "02:10 power-loss db9"},
 		"fire: expected power-loss, partition":        {"--fault", "02:10 fire db1"},
 		"this time is after the end of the rehearsal": {"--fault", "08:10 power-loss db1"},
-		"--check: expected the jobs of a cluster":     {"--check"},
+		"--check cannot be combined with --file":      {"--check"},
 	} {
 		if _, stderr, code := run(t, "", with(args...)...); code != exit.Usage || !strings.Contains(stderr, want) {
 			t.Errorf("%v: exit code %d: %s", args, code, stderr)
@@ -229,7 +229,7 @@ func TestAPastDayIsComparedWithItsHistory(t *testing.T) {
 		"--score --takes nothing=1m":    {`--takes "nothing=1m": matches no job`, exit.Usage},
 		"--score --snapshot " + members: {members + ": ", exit.Usage},
 		"--score --crontab " + members: {
-			"--score: expected the jobs of a cluster, or a --snapshot of them", exit.Usage,
+			"--score cannot be combined with --file or --crontab: it needs the jobs of a cluster", exit.Usage,
 		},
 	} {
 		args := append([]string{"rehearse", "--members", members, "--from", "23:05", "--for", "50m"},

@@ -130,7 +130,7 @@ func TestStatusNamesTheJobThatFillsTheSlots_long(t *testing.T) {
 	s.do("job disable check")
 	s.pipe("", "execution cancel check", exit.Usage, "--all")
 	s.do("execution cancel check --all", `(?s)(is being cancelled.*){3}`)
-	s.until("execution cancel check --all", "has no execution that waits or runs")
+	s.until("execution cancel check --all", "has no waiting or running execution")
 }
 
 func TestTheListOfMembersShowsAPause_long(t *testing.T) {

@@ -99,7 +99,7 @@ func TestADrillReachesNothing_long(t *testing.T) {
 		t.Errorf("the drill asks for an archive:\n%s", status)
 	}
 
-	drill.restore(snapshot+empty, "of another cluster", "stays paused")
+	drill.restore(snapshot+empty, "from another cluster", "stays paused")
 	drill.untilStatus("the archive file://" + folder + " is off since the restore")
 	c.expect(drill, "ops")
 	drill.do("resume")

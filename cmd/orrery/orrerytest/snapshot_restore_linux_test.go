@@ -48,7 +48,7 @@ func TestARestoreChargesNobodyTwice_long(t *testing.T) {
 	old.latest("charge", "succeeded")
 	old.latest("load", "succeeded")
 
-	old.restore(snapshot, "this cluster's own", `skip +booking +charge +inv-42 +has run`, `inv-41, inv-43 +was cancelled`)
+	old.restore(snapshot, "from this cluster", `skip +booking +charge +inv-42 +has run`, `inv-41, inv-43 +was cancelled`)
 	old.do("booking get charge inv-42", "succeeded") // it stays paused, so that it leaves the folder alone
 
 	rebuilt := startSession(t)
@@ -97,10 +97,10 @@ func TestARestoreLeavesNoChainHalfDone_long(t *testing.T) {
 	rebuilt := startSession(t)
 	rebuilt.dir = s.dir
 	rebuilt.restore(snapshot+" --archive file://"+t.TempDir(), `hold +booking +pay +inv-3`, "it has no snapshots")
-	rebuilt.do("booking list pay", "a restore holds other bookings")
+	rebuilt.do("booking list pay", "other bookings are on hold after a restore")
 	rebuilt.do("booking list pay --held", `inv-3 .* held +`+id, "orrery execution done ID")
 	rebuilt.do("booking discard pay inv-3", "orrery execution done "+id)
-	rebuilt.do("job run pay --key inv-3 -p customer=3", "its key runs nothing")
+	rebuilt.do("job run pay --key inv-3 -p customer=3", "this key starts no execution")
 	rebuilt.do("execution done " + id)
 	rebuilt.untilStatus("job receipt .*if it has run before the restore, run orrery execution done")
 	rebuilt.do("job retry receipt --yes")
@@ -186,7 +186,7 @@ func TestARestoreBringsBackNoKeyAndNoVersion_long(t *testing.T) {
 
 	other := startSession(t) // with another encrypt
 	other.apply(`{name: hello, schedule: "@manually", command: "true"}`)
-	other.restore(snapshot, "of another cluster", `unreadable +secret +hook`, `drop +job +hello`)
+	other.restore(snapshot, "from another cluster", `unreadable +secret +hook`, `drop +job +hello`)
 	other.untilStatus("secret hook cannot be read")
 	other.pipe(rotated, "secret set hook", exit.OK)
 	other.until("status", "all is well")

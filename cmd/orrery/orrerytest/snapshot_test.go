@@ -151,7 +151,7 @@ func TestRestoreListsMissedWork(t *testing.T) {
 	defer server.Close()
 	t.Setenv("ORRERY_ADDR", server.URL)
 	for _, test := range []struct{ flags, says string }{
-		{"", "are skipped; executions that --run-missed would run: 7"},
+		{"", "will be skipped; executions that --run-missed would run: 7"},
 		{"--force", "may run again"},
 		{"--force --run-missed", "executions that run because of --run-missed: 7"},
 	} {

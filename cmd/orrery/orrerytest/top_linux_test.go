@@ -104,7 +104,7 @@ func TestTopSaysSinceWhenItKnowsNothing(t *testing.T) {
 	}
 	shows("All is well")
 	hangs.Lock()
-	shows("Nothing is known since ")
+	shows("No update since ")
 	shows("the member does not answer")
 	hangs.Unlock()
 	shows("All is well")

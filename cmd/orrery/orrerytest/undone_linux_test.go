@@ -72,7 +72,7 @@ func TestEachCustomerIsOwed_long(t *testing.T) {
 	s.do("job list", `invoice .* failed .*\(and 3 more\)`)
 	s.do("job attention invoice", `customer=acme: .*orrery execution retry 1\b`)
 
-	s.pipe("", "job dismiss invoice", exit.Usage, "4 runs are not done")
+	s.pipe("", "job dismiss invoice", exit.Usage, "4 executions have unfinished work")
 	s.pipe("", "job dismiss invoice --date yesterday", exit.Usage)
 	s.pipe("", "job dismiss invoice --execution 5", exit.Conflict)
 	s.do("job dismiss invoice --execution 2 --note 'no account'", "3 runs left")

@@ -28,7 +28,7 @@ func TestAWaitingRunIsAdvisedEditedAndReleased_long(t *testing.T) {
 	s.do("execution get "+id+" -o json", `"wait": "wait_for"`)
 	s.pipe("", "job run import --wait", exit.Failed)
 	s.do("execution why "+id, `to repeat it: orrery job run import --date 20\d\d-`, "orrery execution release "+id)
-	s.do("job run import --date 2024-01-01", "this run is for 2024-01-01, but execution "+id+" of report waits for")
+	s.do("job run import --date 2024-01-01", "this execution is for 2024-01-01, but execution "+id+" of report is waiting for")
 
 	s.apply(strings.Replace(report, "echo old", "echo new", 1), "1 waiting run will run the new definition")
 	s.do("execution release " + id + " --wait")

@@ -100,11 +100,11 @@ func followAudit(cmd *cobra.Command, c *client.Client, query client.AuditQuery, 
 	case out.Format != "table" && out.Format != "json":
 		return exit.Usagef("--output %q: expected table or json with --follow", out.Format)
 	case out.Watch:
-		return exit.Usagef("--watch and --follow exclude each other")
+		return exit.Usagef("--watch cannot be combined with --follow")
 	case out.Every < 100*time.Millisecond:
 		return exit.Usagef("--every %s: expected at least 100ms", out.Every)
 	case !query.To.IsZero():
-		return exit.Usagef("--until and --follow exclude each other")
+		return exit.Usagef("--until cannot be combined with --follow")
 	}
 	ctx, last := cmd.Context(), uint64(0)
 	rows, err := c.Audit(ctx, query)
@@ -128,7 +128,7 @@ func followAudit(cmd *cobra.Command, c *client.Client, query client.AuditQuery, 
 			if orrery.CodeOf(err) != orrery.Unavailable {
 				return err
 			}
-			fmt.Fprintln(cmd.ErrOrStderr(), "still following:", err)
+			fmt.Fprintln(cmd.ErrOrStderr(), "warning: cannot read the audit log, retrying:", err)
 		}
 	}
 }

@@ -56,7 +56,8 @@ func secretSetCommand() *cobra.Command {
 		if len(value.Value) < task.MinMasked {
 			fmt.Fprintf(
 				cmd.ErrOrStderr(),
-				"warning: jobs that print %s reveal it: only values of %d bytes or more are masked in their output\n",
+				"warning: the secret %s is not long enough to be masked, so a job that prints it reveals it: "+
+					"only values of %d bytes or more are masked\n",
 				names[0],
 				task.MinMasked,
 			)
@@ -64,7 +65,8 @@ func secretSetCommand() *cobra.Command {
 		known, _ := lookup.SecretNames(cmd.Context(), c) // the names serve only to warn of a typo
 		err = output.PrintOnSuccess(cmd, c.SetSecret(cmd.Context(), names[0], value), "secret "+names[0]+" is set")
 		if near := lookup.DidYouMean(names[0], known); err == nil && near != "" && !slices.Contains(known, names[0]) {
-			output.PrintWarnings(cmd.ErrOrStderr(), "secret", names[0], []string{"it is new, and replaces none" + near})
+			output.PrintWarnings(cmd.ErrOrStderr(), "secret", names[0], []string{"no secret had this name, " +
+				"so a new one was created" + near})
 		}
 		return err
 	})

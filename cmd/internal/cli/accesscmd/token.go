@@ -83,10 +83,12 @@ func tokenCreateCommand() *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
 		switch worker := request.Role == api.RoleWorker; {
 		case worker && (file != "" || offline):
-			return exit.Usagef("--role worker cannot be combined with --file or --offline: only a token of the cluster admits remote workers")
+			return exit.Usagef("--role worker cannot be combined with --file or --offline: " +
+				"only a token that is stored in the cluster can admit remote workers")
 		case worker && len(request.Tags) == 0:
 			return exit.Usagef(
-				"--role worker needs a --tag, such as --tag site=berlin: its workers get only the jobs that name one",
+				"--role worker needs a --tag, such as --tag site=berlin: " +
+					"the token's workers run only the jobs that name one of its tags",
 			)
 		case !worker && len(request.Tags) > 0:
 			return exit.Usagef("--tag needs --role worker")
@@ -114,11 +116,13 @@ func tokenCreateCommand() *cobra.Command {
 		case file == "" && !offline:
 			return inCluster(cmd, names)
 		case len(scopes) > 0:
-			return exit.Usagef("--scope cannot be combined with --file or --offline: a token of the configuration has its role in all scopes")
+			return exit.Usagef("--scope cannot be combined with --file or --offline: " +
+				"a token in the members' configuration has its role in all scopes")
 		}
 		if request.Expires != 0 {
 			return exit.Usagef(
-				"--expires needs --role, without --file and --offline: tokens of the configuration do not expire",
+				"--expires needs --role, and cannot be combined with --file or --offline: " +
+					"tokens in the members' configuration do not expire",
 			)
 		}
 		if request.Role == "" && !cmd.Flags().Changed("scope") {
@@ -187,7 +191,7 @@ func printWorkerSteps(w io.Writer, t api.Token, address string) {
 		"on each worker, save it as /etc/orrery/token, put this in orrery.yml, and start the agent:\n\n"+
 		"connect: %s\nconnect-token-file: /etc/orrery/token\n\n"+
 		"for a private CA, add connect-ca-file\n"+
-		"they get only the %s that name one of these tags: %s\n",
+		"the workers run only the %s that name one of these tags: %s\n",
 		t.ExpiresAt.Format(time.DateOnly), connect, jobs, api.JoinTags(t.Tags))
 }
 
@@ -209,7 +213,7 @@ func printTokenLine(cmd *cobra.Command, name, flag, roles, token, file string) e
 	line := auth.TokenLine(name, roles, token)
 	if _, err := auth.ParseToken(line); err != nil {
 		if flag == "--scope" {
-			err = fmt.Errorf("%w; for a token of a team's scope, add --role", err)
+			err = fmt.Errorf("%w; to create a token for a team's scope, add --role", err)
 		}
 		return exit.Usagef("%s: %w", flag, err)
 	}
@@ -218,13 +222,15 @@ func printTokenLine(cmd *cobra.Command, name, flag, roles, token, file string) e
 			return fmt.Errorf("--file: %w", err)
 		}
 		fmt.Fprintln(cmd.OutOrStdout(), token)
-		fmt.Fprintf(cmd.ErrOrStderr(), "the token is shown only once; members accept it with api-token-file: %s\n",
+		fmt.Fprintf(cmd.ErrOrStderr(), "the token is shown only once; for members to accept it, "+
+			"configure api-token-file: %s\n",
 			file)
 		return nil
 	}
 	fmt.Fprintln(cmd.OutOrStdout(), token)
 	fmt.Fprintf(cmd.ErrOrStderr(), "the token above is shown only once; give it to clients as ORRERY_TOKEN\n"+
-		"on each member, add this to orrery.yml, or the line to api-token-file, and reload:\n\napi-token:\n  - %s\n",
+		"on each member, add this to orrery.yml (or only the hash line to the api-token-file), "+
+		"and run orrery reload:\n\napi-token:\n  - %s\n",
 		line)
 	return nil
 }
@@ -295,7 +301,7 @@ func tokenDeleteCommand() *cobra.Command {
 		}),
 	}, func(cmd *cobra.Command, c *client.Client, given []string) error {
 		if (by == "") == (len(given) == 0) || (by != "" && scope != "") {
-			return exit.Usagef("expected either the name or id of a token, or only --by")
+			return exit.Usagef("expected either the name or id of a token, or --by without a name and without --scope")
 		}
 		if by != "" {
 			revoked, err := c.RevokeTokensBy(cmd.Context(), by)
@@ -345,7 +351,7 @@ func tokenExchangeCommand() *cobra.Command {
 			return err
 		}
 		fmt.Fprintln(cmd.OutOrStdout(), exchanged.Token)
-		fmt.Fprintf(cmd.ErrOrStderr(), "the token is that of %s until %s\n",
+		fmt.Fprintf(cmd.ErrOrStderr(), "the token acts as %s, and is valid until %s\n",
 			exchanged.Name, exchanged.ExpiresAt.Format(time.RFC3339))
 		return nil
 	})

@@ -150,7 +150,8 @@ func ExplainError(cmd *cobra.Command, c *client.Client, job, id string, err erro
 	if gone != nil || !j.History.IsNone() {
 		return err
 	}
-	text := fmt.Sprintf("execution %s has ended; the job keeps no history, and its latest run ended with status %s",
+	text := fmt.Sprintf("execution %s has ended; the job keeps no history, "+
+		"and its latest execution ended with status %s",
 		id, describe.LastOutcome(j))
 	if j.Status != "success" {
 		return exit.With(exit.Failed, errors.New(text))

@@ -41,9 +41,9 @@ func (g *OutputGaps) Add(x api.Execution, attempt int, why string) {
 func (g *OutputGaps) Print(w io.Writer) {
 	switch {
 	case g.Count == 1:
-		fmt.Fprintf(w, "warning: the answer lacks output of %s\n", g.named[0])
+		fmt.Fprintf(w, "warning: output is missing from %s\n", g.named[0])
 	case g.Count > 1:
-		fmt.Fprintf(w, "warning: the answer lacks output of %s:\n  %s\n",
+		fmt.Fprintf(w, "warning: output is missing from %s:\n  %s\n",
 			printer.Plural(g.executions.Total, "execution"), strings.Join(g.named, "\n  "))
 	}
 	if more := g.Count - len(g.named); more > 0 {

@@ -68,5 +68,5 @@ func askAnyway(cmd *cobra.Command, refusal error) error {
 
 // withHint adds to a doubt how a script can confirm the start.
 func withHint(doubt error) error {
-	return fmt.Errorf("%w; if you have checked that, add --yes", doubt)
+	return fmt.Errorf("%w; to continue anyway, add --yes", doubt)
 }

@@ -39,7 +39,7 @@ func archiveSetCommand() *cobra.Command {
 	}, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		to.URL = args[0]
 		progress := printer.NewProgress(cmd.ErrOrStderr(), 0)
-		progress.Announce("every server writes and reads a test object")
+		progress.Announce("checking that every server can write and read a test object")
 		set := c.SetArchive
 		if takeOver {
 			set = c.TakeOverArchive
@@ -48,8 +48,8 @@ func archiveSetCommand() *cobra.Command {
 		progress.Hide()
 		output.PrintWarnings(cmd.ErrOrStderr(), "archive", a.URL, a.Warnings)
 		if err == nil && a.SSE != to.SSE {
-			return errors.New("the archive is set without --sse, which this member's release ignores: " +
-				"upgrade it, and repeat the command")
+			return errors.New("the archive is set, but --sse was ignored, because this member runs an older release: " +
+				"upgrade the member, and repeat the command")
 		}
 		return output.PrintOnSuccess(cmd, err, "the archive is "+printer.Plain(a.URL))
 	})
@@ -139,7 +139,7 @@ func flushArchive(cmd *cobra.Command, c *client.Client) error {
 	progress := printer.NewProgress(cmd.ErrOrStderr(), 5*time.Second)
 	defer progress.Hide()
 	return c.FlushArchive(cmd.Context(), func(waiting uint64) {
-		progress.Printf("%d executions, audit entries and outputs wait", waiting)
+		progress.Printf("%d executions, audit entries and outputs are still to be written", waiting)
 	})
 }
 
@@ -164,7 +164,7 @@ func archiveDeleteCommand() *cobra.Command {
 		}
 		if !force && former.URL != "" {
 			if err := flushArchive(cmd, c); err != nil {
-				return fmt.Errorf("%w; --force turns the archive off without writing what waits", err)
+				return fmt.Errorf("%w; --force turns the archive off without writing the pending data", err)
 			}
 		}
 		a, err := c.DeleteArchive(cmd.Context())

@@ -127,7 +127,7 @@ func (f restoreFlags) restore(cmd *cobra.Command, c *client.Client, file string)
 	fmt.Fprintln(report, "restored", restored)
 	if strings.Contains(file, "://") && !f.drill {
 		fmt.Fprintln(report,
-			"a restore does not set the archive: unless this cluster has it already, run orrery archive set")
+			"a restore does not set the archive: if this cluster does not use that archive yet, run orrery archive set")
 	}
 	return nil
 }
@@ -147,9 +147,11 @@ func (f restoreFlags) preview(
 	switch {
 	case f.drill && (isOlder || (err == nil && !plan.Drill)):
 		return orrery.Errorf(orrery.Conflict,
-			"--drill: the cluster runs an older release, which would start the jobs; upgrade it first")
+			"--drill: the cluster runs an older release, which does not support drills and would start the jobs; "+
+				"upgrade it first")
 	case isOlder && f.access+f.archive != "":
-		return orrery.Errorf(orrery.Conflict, "--access and --archive: the cluster runs an older release; upgrade it first")
+		return orrery.Errorf(orrery.Conflict, "--access and --archive: the cluster runs an older release, "+
+			"which does not support these flags; upgrade it first")
 	case err == nil:
 		return f.printPlan(w, plan)
 	case isOlder:
@@ -176,7 +178,7 @@ func (f restoreFlags) printPlan(w io.Writer, plan api.RestorePlan) error {
 	}
 	if slices.ContainsFunc(plan.Changes, func(c api.RestoreChange) bool { return c.Effect == string(restore.Hold) }) {
 		fmt.Fprintln(w, "orrery status will list the held work: retry it, mark it as done or dismiss it;",
-			"--run-missed runs bookings and the latest due times at once")
+			"with --run-missed, bookings and the latest due times run immediately instead")
 	}
 	if plan.Drill {
 		fmt.Fprintln(w, "this is a drill: whatever the plan lists, the cluster starts no job, sends nothing and writes to no archive;",
@@ -193,25 +195,29 @@ func (f restoreFlags) printPlan(w io.Writer, plan api.RestorePlan) error {
 // printAccessAndEvidence prints whether the roles, tokens and secrets after the restore are the cluster's or the
 // snapshot's. It also prints what evidence there is of the work done since the snapshot, such as an archive.
 func printAccessAndEvidence(w io.Writer, plan api.RestorePlan) {
-	whose := "the snapshot is of another cluster"
+	whose := "the snapshot is from another cluster"
 	if plan.Own {
-		whose = "the snapshot is this cluster's own"
+		whose = "the snapshot is from this cluster"
 	}
 	if plan.Access == string(restore.AccessOfCluster) {
 		fmt.Fprintf(w, "%s; roles, tokens, remote workers and secrets stay as they are (or use --access snapshot)\n", whose)
 	} else {
-		fmt.Fprintf(w, "%s; roles, tokens, remote workers and secrets become the snapshot's (or use --access cluster)\n", whose)
+		fmt.Fprintf(w, "%s; roles, tokens, remote workers and secrets are taken from the snapshot (or use "+
+			"--access cluster)\n", whose)
 	}
 	printCallerAccess(w, plan)
 	switch {
 	case plan.Own:
 	case plan.Archive == "":
-		fmt.Fprintln(w, "without an archive, nothing is known of what was booked, run, cancelled or revoked since the snapshot")
+		fmt.Fprintln(w, "without an archive, the restore cannot tell what was booked, run, "+
+			"cancelled or revoked since the snapshot")
 	case len(plan.ArchiveWarnings) == 0:
-		fmt.Fprintf(w, "the archive %s knows the executions that have ended since the snapshot, except perhaps in the last hour\n",
+		fmt.Fprintf(w, "the archive %s has the executions that ended after the snapshot, "+
+			"but those of the last hour may be missing\n",
 			plan.Archive)
 	}
-	fmt.Fprintln(w, "runs since the snapshot that the plan does not name leave the history, unless the archive has them")
+	fmt.Fprintln(w, "executions after the snapshot are removed from the history, "+
+		"unless the plan lists them or the archive has them")
 	for _, warning := range plan.ArchiveWarnings {
 		fmt.Fprintf(w, "warning: the archive %s: %s\n", plan.Archive, warning)
 	}
@@ -223,7 +229,8 @@ func printCallerAccess(w io.Writer, plan api.RestorePlan) {
 	const advice = "if the restored jobs must not start, run orrery pause before the restore"
 	switch {
 	case plan.CallerAccess == api.CallerAccessLost:
-		fmt.Fprintln(w, "warning: you lose your access, and need an admin's token afterwards;", advice)
+		fmt.Fprintln(w, "warning: your credentials will not work after the restore, so you will need an admin's token;",
+			advice)
 	case plan.Access == string(restore.AccessOfCluster):
 	case plan.CallerAccess == api.CallerAccessKept:
 		fmt.Fprintln(w, "you keep your own access")
@@ -295,7 +302,8 @@ func (f restoreFlags) printMissed(w io.Writer, plan api.RestorePlan) error {
 	if f.runMissed {
 		fmt.Fprintf(w, "executions that run because of --run-missed: %d\n", plan.Runs)
 	} else {
-		fmt.Fprintf(w, "these due times and open executions are skipped; executions that --run-missed would run: %d\n", plan.Runs)
+		fmt.Fprintf(w, "these due times and unfinished executions will be skipped; "+
+			"executions that --run-missed would run: %d\n", plan.Runs)
 	}
 	return nil
 }

@@ -132,7 +132,8 @@ func newestInUse(ctx context.Context, b archive.Bucket, all []archive.Snapshot, 
 			return nil, err
 		case hasHadJobs(state):
 			for _, name := range unused {
-				fmt.Fprintf(report, "warning: skipped %s, whose cluster never had a job: to use it, add it to the address\n", name)
+				fmt.Fprintf(report, "warning: skipped %s, whose cluster never had a job: "+
+					"to use this snapshot anyway, append its name to the archive's URL\n", name)
 			}
 			return state, nil
 		default:
@@ -177,7 +178,8 @@ func readSnapshotIn(ctx context.Context, b archive.Bucket, name string) (*store.
 	state, err := ReadState(bufio.NewReader(f))
 	if _, newer := errors.AsType[*snapshotfile.Newer](err); newer {
 		// The code is not Invalid, so that the caller does not skip this intact snapshot for an older one.
-		return nil, orrery.Errorf(orrery.Conflict, "%s is of a later release than this program: upgrade it", name)
+		return nil, orrery.Errorf(orrery.Conflict, "%s was written by a later release than this program: "+
+			"upgrade this program", name)
 	}
 	if err != nil {
 		return nil, orrery.Invalidf("%s: %v", name, err)

@@ -54,12 +54,13 @@ func listCommand() *cobra.Command {
 				fmt.Fprintf(cmd.ErrOrStderr(), "showing %d of %d bookings\n", len(all), total)
 			}
 			if q.Held && total > 0 {
-				fmt.Fprintf(cmd.ErrOrStderr(), "each may have run: if it has, mark its execution with orrery execution done ID; "+
-					"or else settle them with orrery booking release %[1]s, "+
-					"or orrery booking discard %[1]s, and their keys or --all\n", names[0])
+				fmt.Fprintf(cmd.ErrOrStderr(), "each of these bookings may have run before the restore. "+
+					"If one has succeeded, run orrery execution done ID. "+
+					"Otherwise, run it with orrery booking release %[1]s KEY, "+
+					"or drop it with orrery booking discard %[1]s KEY. Both accept --all instead of KEY\n", names[0])
 			}
 			if !q.Held && describe.CountHeldBookings(ctx, c, names[0]) > 0 {
-				fmt.Fprintln(cmd.ErrOrStderr(), "a restore holds other bookings: see",
+				fmt.Fprintln(cmd.ErrOrStderr(), "other bookings are on hold after a restore: see",
 					describe.ListHeldCommand(names[0]))
 			}
 			return all, err
@@ -134,7 +135,7 @@ func keysToRetry(cmd *cobra.Command, c *client.Client, job string, changed comma
 		return keys, nil
 	}
 	return keys, await.Confirm(cmd, orrery.Errorf(orrery.Conflict,
-		"the failed bookings have different values for %s, and -p would give all of them the same", differing))
+		"the failed bookings have different values for %s, and -p would give all of them the same value", differing))
 }
 
 // failedBookings returns all failed bookings of a job. All pages must be read before the first retry: a booking that

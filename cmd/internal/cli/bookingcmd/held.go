@@ -59,7 +59,9 @@ func (a heldAction) command() *cobra.Command {
 				continue
 			}
 			if b, err := c.Booking(ctx, given[0], key); err == nil && b.Interrupted != "" {
-				fmt.Fprintf(report, "if it has succeeded, run orrery execution done %s, so that the jobs after it are listed\n",
+				fmt.Fprintf(report, "if the booking's execution succeeded before the restore, "+
+					"run orrery execution done %s, so that the later jobs of its chain are listed as needing "+
+					"attention\n",
 					b.Interrupted)
 			}
 		}

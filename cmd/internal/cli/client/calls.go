@@ -237,7 +237,8 @@ func warningsOf(h http.Header) (texts []string) {
 }
 
 // ErrNoPatterns says that the member does not know [ExecutionQuery.Jobs].
-var ErrNoPatterns = errors.New("this member runs an older release, in which a pattern finds no deleted or renamed jobs")
+var ErrNoPatterns = errors.New("this member runs an older release, " +
+	"in which a pattern does not match deleted or renamed jobs")
 
 // History is like [Client.ListExecutions], and also returns the warnings. The error may be [ErrNoPatterns].
 func (c *Client) History(ctx context.Context, q ExecutionQuery) (list History, err error) {
@@ -277,7 +278,8 @@ func (c *Client) History(ctx context.Context, q ExecutionQuery) (list History, e
 		}
 		if c.notice != nil && time.Since(began) > slowPage {
 			c.notice(fmt.Sprintf(
-				"still searching, now before execution %d; %d found so far. A job or --since makes it faster",
+				"still searching, now in executions older than %d; %d found so far. To search faster, "+
+					"name a job or add --since",
 				list.More, len(list.Executions),
 			))
 		}

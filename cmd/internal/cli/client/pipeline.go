@@ -46,7 +46,7 @@ func askRunner(ctx context.Context, address, credential string) (string, error) 
 	defer response.Body.Close()
 	var answer struct{ Value string }
 	if json.NewDecoder(io.LimitReader(response.Body, maxRunnerAnswer)).Decode(&answer) != nil || answer.Value == "" {
-		return "", fmt.Errorf("status %d, and no token", response.StatusCode)
+		return "", fmt.Errorf("the response has status %d and contains no token", response.StatusCode)
 	}
 	return answer.Value, nil
 }
@@ -59,7 +59,8 @@ func (c *Client) Exchange(ctx context.Context, source IDTokens) (e api.Exchanged
 	}
 	err = c.do(ctx, http.MethodPost, "/v1/tokens:exchange", api.Exchange{IDToken: id}, &e)
 	if f, ok := err.(*failure); ok && f.status == http.StatusNotFound {
-		err = fmt.Errorf("%w: the member may run a release without pipelines", err)
+		err = fmt.Errorf("%w: the member may run an older release that does not accept ID tokens from CI pipelines",
+			err)
 	}
 	return e, err
 }

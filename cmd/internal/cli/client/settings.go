@@ -66,7 +66,8 @@ func (c *Client) tryChangeSettings(ctx context.Context, changes Settings) (befor
 	if tag := header.Get("ETag"); tag != "" {
 		put.Header = http.Header{"If-Match": {strings.TrimPrefix(tag, "W/")}} // a proxy that compresses weakens it
 	} else if c.notice != nil {
-		c.notice("warning: until all servers are upgraded, this can undo a change that is made at the same moment")
+		c.notice("warning: until all servers are upgraded, " +
+			"this command can overwrite a concurrent change to the settings")
 	}
 	_, err = c.roundTrip(ctx, put, &after)
 	return before, after, err

@@ -155,7 +155,7 @@ func podDeleteCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if f.Cluster == "" && len(f.StatefulSets) == 0 {
 				return exit.Usagef(
-					"no installation is selected: expected --cluster with an id from pod list, or --statefulset",
+					"no Orrery cluster is selected: expected --cluster with an id from pod list, or --statefulset",
 				)
 			}
 			if settle < 0 {
@@ -166,7 +166,7 @@ func podDeleteCommand() *cobra.Command {
 				return err
 			}
 			defer namespace.Client.Close()
-			question := "Delete the selected pods in " + f.namespace + ", even those that run?"
+			question := "Delete the selected pods in " + f.namespace + ", including running ones?"
 			if err := prompt.Confirm(cmd, yes, question); err != nil {
 				return err
 			}
@@ -194,7 +194,7 @@ func purgePods(cmd *cobra.Command, purge sweep.Purge) error {
 	}
 	err := purge.Run(cmd.Context())
 	if err == nil && deleted == 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "nothing to delete: the namespace %s has no such pod\n", purge.Pods.Name)
+		fmt.Fprintf(cmd.ErrOrStderr(), "nothing to delete: the namespace %s has no matching pod\n", purge.Pods.Name)
 	}
 	return err
 }

@@ -66,7 +66,7 @@ func raftChooseCommand() *cobra.Command {
 	}, func(cmd *cobra.Command, c *client.Client, servers []string) error {
 		return output.PrintOnSuccess(cmd,
 			c.ChooseState(cmd.Context(), servers[0]),
-			"servers with another state are being rebuilt from "+servers[0],
+			"servers whose state differs are being rebuilt from "+servers[0],
 		)
 	})
 }

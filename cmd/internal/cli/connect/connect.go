@@ -82,7 +82,7 @@ func WithHint(err error) error {
 	case errors.Is(err, client.ErrNoAgent):
 		return fmt.Errorf("%w: start one, or set --addr", err)
 	case errors.Is(err, client.ErrNoToken) && os.Getenv("CI") != "":
-		return fmt.Errorf("%w: set ORRERY_ID_TOKEN for a pipeline that a scope lists, or ORRERY_TOKEN", err)
+		return fmt.Errorf("%w: set ORRERY_TOKEN or, if a scope lists this CI pipeline, ORRERY_ID_TOKEN", err)
 	case errors.Is(err, client.ErrNoToken):
 		return fmt.Errorf("%w: run orrery login, or set ORRERY_TOKEN or --token", err)
 	}

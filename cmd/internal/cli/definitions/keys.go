@@ -49,7 +49,8 @@ func DefaultToKeys(cmd *cobra.Command, keys api.Keys) {
 func HintAtKeys(cmd *cobra.Command) {
 	flag := cmd.Flag("keys")
 	if flag != nil && !flag.Changed && ShownKeys(cmd) == api.KeysDkron && printer.Terminal(cmd.ErrOrStderr()) != nil {
-		fmt.Fprintln(cmd.ErrOrStderr(), "note: files and pipes get Dkron's keys; for those of the manual, add --keys orrery")
+		fmt.Fprintln(cmd.ErrOrStderr(), "note: output to a file or pipe uses Dkron's key names; "+
+			"for the names that the manual uses, add --keys orrery")
 	}
 }
 

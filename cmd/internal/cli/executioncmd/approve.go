@@ -85,7 +85,7 @@ func (a *approvalAnswer) run(cmd *cobra.Command, c *client.Client, names []strin
 	if err := printQuestions(cmd, c, asking); err != nil {
 		return err
 	}
-	if err := prompt.Confirm(cmd, a.yes, a.verb+" "+printer.Plural(len(asking), "run")+"?"); err != nil {
+	if err := prompt.Confirm(cmd, a.yes, a.verb+" "+printer.Plural(len(asking), "execution")+"?"); err != nil {
 		return err
 	}
 	var failed []error
@@ -183,7 +183,8 @@ func printQuestions(cmd *cobra.Command, c *client.Client, asking []api.Execution
 	fmt.Fprint(cmd.ErrOrStderr(), text.String())
 	if strings.Contains(text.String(), orrery.Redacted) {
 		fmt.Fprintln(cmd.ErrOrStderr(),
-			"what may be secret is hidden, and so are a command's arguments unless you may approve")
+			"values that may be secret are hidden; the command's arguments are shown only to users who may approve "+
+				"the execution")
 	}
 	return nil
 }

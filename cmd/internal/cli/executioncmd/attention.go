@@ -41,7 +41,7 @@ const problemsNamed = 2
 func warnOfProblems(cmd *cobra.Command, all []api.Attention, job string) bool {
 	own := slices.DeleteFunc(slices.Clone(all), func(a api.Attention) bool { return a.Job != job })
 	for _, a := range own[:min(len(own), problemsNamed)] {
-		fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s needs attention (%s): %s; cure: %s\n",
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s needs attention (%s): %s; to fix it: %s\n",
 			job, a.Kind, printer.Plain(a.Cause), printer.Plain(a.Cure.String()))
 	}
 	if more := len(own) - problemsNamed; more > 0 {
@@ -66,10 +66,12 @@ func warnOfStoppedChains(cmd *cobra.Command, c *client.Client, job string) {
 	all, _ := c.Attention(cmd.Context(), job) // an older member has no attention list
 	before := slices.DeleteFunc(slices.Clone(all), func(a api.Attention) bool { return a.Cure.Job == job })
 	if warnOfProblems(cmd, before, job) {
-		fmt.Fprintln(cmd.ErrOrStderr(), "warning: this execution begins a new chain, and does not continue that one")
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning: this execution begins a new chain, "+
+			"and does not continue the chain that has stopped")
 	}
 	if a := findRetryCure(all, job); len(a.Joins) > 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "warning: this run begins a chain of its own, and does not start %s: to continue the chain that has stopped, run %s\n",
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: this execution begins a new chain, and does not start %s: "+
+			"to continue the chain that has stopped, run %s\n",
 			printer.Plain(strings.Join(a.Joins, ", ")), a.Cure.Command)
 	}
 }

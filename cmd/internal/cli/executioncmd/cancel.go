@@ -60,7 +60,7 @@ func cancelAll(cmd *cobra.Command, c *client.Client, job string) error {
 	}
 	ids := slices.Compact(output.FormatEach(open, func(x api.Execution) string { return fmt.Sprint(x.Group) }))
 	if len(ids) == 0 {
-		return output.PrintOnSuccess(cmd, nil, "job "+job+" has no execution that waits or runs")
+		return output.PrintOnSuccess(cmd, nil, "job "+job+" has no waiting or running execution")
 	}
 	for _, id := range ids {
 		err := c.Cancel(cmd.Context(), job, id)

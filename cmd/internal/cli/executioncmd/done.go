@@ -87,7 +87,7 @@ func (d *doneFlags) describe(id string, record api.Execution) string {
 	if d.skip {
 		as = "skipped"
 	}
-	return fmt.Sprintf("marked %s as %s; execution %d records that", what, as, record.Group)
+	return fmt.Sprintf("marked %s as %s; this is recorded as execution %d", what, as, record.Group)
 }
 
 func (d *doneFlags) mark(cmd *cobra.Command, c *client.Client, id string) ([]api.Execution, error) {
@@ -99,7 +99,7 @@ func (d *doneFlags) mark(cmd *cobra.Command, c *client.Client, id string) ([]api
 		})
 	}
 	if d.skip {
-		return nil, exit.Usagef("--skip needs --item; to let a whole run go, use orrery job dismiss")
+		return nil, exit.Usagef("--skip needs --item; to give up a whole execution, use orrery job dismiss")
 	}
 	if err := confirmUnstarted(cmd, c, id, d.yes); err != nil {
 		return nil, err

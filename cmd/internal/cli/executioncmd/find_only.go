@@ -88,7 +88,7 @@ func findUndone(ctx context.Context, c *client.Client, job, date string) (id str
 		repairs := a.Cure.Action == api.CureRetry || a.Cure.Action == api.CureDone
 		switch {
 		case a.Job == job && a.Bookings > 0: // an entry about bookings does not name their executions
-			return "", orrery.Invalidf("job %q has bookings that are not done: expected an ID; "+
+			return "", orrery.Invalidf("job %q has bookings that have not succeeded: expected the ID of an execution; "+
 				"see orrery job history %[1]s", job)
 		case a.Cure.Job == job && repairs:
 			dates[a.Cure.Execution] = cmp.Or(dates[a.Cure.Execution], ownDate)
@@ -117,7 +117,7 @@ func checkNoRetryWaits(ctx context.Context, c *client.Client, job string) error 
 		return err
 	}
 	return orrery.Errorf(orrery.NotFound,
-		"%s has not ended, and waits for an automatic retry; to take over, run orrery execution cancel %d, "+
+		"%s has not ended, and waits for an automatic retry; to repair it yourself, run orrery execution cancel %d, "+
 			"and then retry that execution or mark it as done",
 		nameExecution(fmt.Sprint(waiting[0].Group), waiting[0]), waiting[0].Group)
 }
@@ -129,13 +129,13 @@ func onlyUndone(job, date string, dates map[string]string) (string, error) {
 	switch {
 	case date != "":
 		ids = slices.DeleteFunc(ids, func(id string) bool { return dates[id] != date })
-		return onlyID(job, "left undone for "+date, ids)
+		return onlyID(job, "in need of repair for "+date, ids)
 	case len(ids) < 2:
-		return onlyID(job, "left undone", ids)
+		return onlyID(job, "in need of repair", ids)
 	}
 	slices.SortStableFunc(ids, func(a, b string) int { return cmp.Compare(dates[a], dates[b]) })
 	dated := output.FormatEach(ids, func(id string) string { return id + " (" + cmp.Or(dates[id], "no date") + ")" })
-	return "", orrery.Invalidf("executions %s are left undone: expected one of these IDs, or --date; "+
+	return "", orrery.Invalidf("executions %s are in need of repair: expected one of these IDs, or --date; "+
 		"see orrery job attention %s", api.ListNames(dated), job)
 }
 

@@ -40,8 +40,9 @@ func findUndoneItem(ctx context.Context, c *client.Client, job, item string) (id
 	case len(ids) == 0: // the caller's request will get the member's explanation of what is wrong
 		return latestID(ctx, c, job)
 	case len(ids) > 1:
-		return "", orrery.Invalidf("executions %s have left %q undone: expected one of these IDs; "+
-			"to retry it in all: orrery execution retry %s --item NAME", api.ListNames(ids), item, strings.Join(ids, " "))
+		return "", orrery.Invalidf("in executions %s, the item %q has not succeeded: expected one of these IDs; "+
+			"to retry the item in all of them, run orrery execution retry %s --item NAME",
+			api.ListNames(ids), item, strings.Join(ids, " "))
 	}
 	return ids[0], nil
 }
@@ -136,9 +137,10 @@ func confirmUnstarted(cmd *cobra.Command, c *client.Client, id string, yes bool)
 	if names == nil {
 		return nil
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "never started: %s. To run those, mark the others with --item, and then retry.\n",
+	fmt.Fprintf(cmd.ErrOrStderr(), "these items never started: %s. To run them, "+
+		"mark only the other items as done with --item, and then retry the execution.\n",
 		printer.Plain(api.ListNames(names)))
-	return prompt.Confirm(cmd, yes, "Mark all as done?")
+	return prompt.Confirm(cmd, yes, "Mark all items as done?")
 }
 
 // withoutFollowers removes from names the jobs that need no retry, because their latest failure only waits for items
@@ -161,7 +163,8 @@ func withoutFollowers(cmd *cobra.Command, c *client.Client, names []string) []st
 		return names
 	}
 	for _, job := range followers {
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s needs no retry: it continues once its items succeed in the job before\n", job)
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s needs no retry: it continues once its items succeed in the previous job "+
+			"of the chain\n", job)
 	}
 	return kept
 }

@@ -172,7 +172,7 @@ func findItem(ctx context.Context, c *client.Client, id, name string) (string, e
 	advice := "list them with orrery execution items " + id
 	if repaired := items[0].Repairs; repaired != "" && items[0].Index == nil {
 		// An older member lists only the items that the retry has run again.
-		advice = "it has only those that did not succeed in execution " + repaired
+		advice = "it has only the items that did not succeed in execution " + repaired
 	} else if near := orrery.Nearest(name, names); near != "" {
 		advice = "did you mean " + near + "?"
 	}

@@ -120,10 +120,11 @@ func (l *executionList) show(cmd *cobra.Command, c *client.Client) error {
 		l.printHiddenSkips(cmd, c)
 		if l.created.During != "" && l.query.Date == "" && len(list.Executions) == 0 {
 			fmt.Fprintln(cmd.ErrOrStderr(), "note: --during selects by when executions were created; "+
-				"for the date that they run for, as in a backfill, use --date")
+				"to select by the date that they run for, as in a backfill, use --date")
 		}
 		if states == api.StateUnrepaired && len(list.Executions) > 0 {
-			fmt.Fprintln(cmd.ErrOrStderr(), "to repair one, run orrery execution retry ID; all of a job, orrery job retry JOB --all")
+			fmt.Fprintln(cmd.ErrOrStderr(), "to retry one execution, run orrery execution retry ID; "+
+				"to retry all failures of a job, run orrery job retry JOB --all")
 		}
 	}
 	return err
@@ -174,8 +175,8 @@ func printOmissions(w io.Writer, list api.ExecutionList) {
 		fmt.Fprintln(w, describe.HistoryCut(list.CompleteSince))
 	}
 	if slices.ContainsFunc(list.Gaps, func(g api.Gap) bool { return g.Cause == api.GapLost }) {
-		fmt.Fprintln(w, "the archive may have the output of lost runs; "+
-			"a reader of the whole cluster can list it with orrery execution unrecorded")
+		fmt.Fprintln(w, "the archive may have the output of executions whose records were lost; "+
+			"with the role read in the whole cluster, you can list it with orrery execution unrecorded")
 	}
 }
 

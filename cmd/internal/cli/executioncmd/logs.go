@@ -81,7 +81,8 @@ func showOutput(cmd *cobra.Command, c *client.Client, job, id string, attempt in
 	}
 	items = slices.DeleteFunc(items, func(x api.Execution) bool { return x.Attempt < max(1, attempt) })
 	if len(items) == 0 && attempt > 0 {
-		return orrery.Invalidf("--attempt %d: no item has had so many; see orrery execution items %s", attempt, id)
+		return orrery.Invalidf("--attempt %d: no item has had that many attempts; see orrery execution items %s",
+			attempt, id)
 	}
 	slices.SortFunc(items, lookup.CompareIDs)
 	var missing await.OutputGaps

@@ -136,15 +136,17 @@ func (r *retryFlags) retryJobs(cmd *cobra.Command, c *client.Client, jobs []stri
 				fmt.Fprintf(cmd.ErrOrStderr(), "retrying execution %s of %s\n", a.Cure.Execution, job)
 			}
 			if a.More > 0 {
-				fmt.Fprintf(cmd.ErrOrStderr(), "not done either: %s; to retry them too, run orrery job retry %s --all\n",
-					printer.Plural(a.More, "other run"), job)
+				fmt.Fprintf(cmd.ErrOrStderr(), "also in need of repair: %s; to retry them too, "+
+					"run orrery job retry %s --all\n",
+					printer.Plural(a.More, "other execution"), job)
 			}
 			return r.finish(cmd, c, a.Cure.Execution)
 		}
 		hasOtherCure := warnOfProblems(cmd, problems, job)
 		failure, err := latestFailure(ctx, c, job)
 		if hasOtherCure && orrery.CodeOf(err) == orrery.NotFound && describe.CountHeldBookings(ctx, c, job) == 0 {
-			return nil, orrery.Errorf(orrery.NotFound, "job %q has no failed execution: use the cure above", job)
+			return nil, orrery.Errorf(orrery.NotFound, "job %q has no failed execution to retry: "+
+				"follow the advice in the warning above", job)
 		}
 		if err != nil {
 			return nil, err
@@ -204,7 +206,7 @@ func latestFailure(ctx context.Context, c *client.Client, job string) (api.Execu
 	}
 	if held := describe.CountHeldBookings(ctx, c, job); held > 0 {
 		return api.Execution{}, orrery.Errorf(orrery.NotFound,
-			"job %q has no failed execution, but a restore holds %s: see %s",
+			"job %q has no failed execution, but has %s on hold after a restore: see %s",
 			job, printer.Plural(held, "booking"), describe.ListHeldCommand(job))
 	}
 	return api.Execution{}, orrery.Errorf(orrery.NotFound, "job %q has no failed execution; to retry one that was skipped or cancelled, use orrery execution retry ID, or start a new one with orrery job run %[1]s",

@@ -61,7 +61,8 @@ func JobRunCommand() *cobra.Command {
 			// protection against running twice.
 			return exit.Usagef("--at and --key cannot be empty")
 		case at+key != "" && date != "":
-			return exit.Usagef("--date cannot be combined with --at or --key: a booking has the date of its time")
+			return exit.Usagef("--date cannot be combined with --at or --key: " +
+				"a booking's date follows from the time for which it is booked")
 		case at+key != "" && len(chosen) > 0:
 			return exit.Usagef("--item cannot be combined with --at or --key: a booking runs all items")
 		case len(chosen) > 0:
@@ -109,7 +110,7 @@ func showBooked(cmd *cobra.Command, c *client.Client, b api.Booking, wait bool) 
 	case b.State == describe.BookingHeld:
 		state = "is held, as it may have run before a restore: see " + describe.ListHeldCommand(b.Job)
 	case b.Execution == "":
-		state = "was " + b.State + ", and its key runs nothing; use another key"
+		state = "was " + b.State + ", so this key starts no execution; use another key"
 	default:
 		state = fmt.Sprintf("has execution %s: %s", b.Execution, b.State)
 	}
@@ -123,7 +124,7 @@ func showBooked(cmd *cobra.Command, c *client.Client, b api.Booking, wait bool) 
 		case <-time.After(max(await.PollInterval, min(time.Until(b.At), time.Minute))):
 			// Check at least once a minute, because somebody may move or cancel the booking.
 		case <-cmd.Context().Done():
-			return exit.With(exit.Failed, errors.New("stopped waiting: the booking stays"))
+			return exit.With(exit.Failed, errors.New("stopped waiting: the booking is not cancelled"))
 		}
 		if b, err = c.Booking(cmd.Context(), b.Job, b.Key); err != nil {
 			return err
@@ -154,10 +155,14 @@ func warnOfWaitingRuns(cmd *cobra.Command, c *client.Client, job, id string) {
 		switch {
 		case err != nil:
 		case x.JobName != job && x.Date != run.Date:
-			fmt.Fprintf(cmd.ErrOrStderr(), "warning: this run is for %s, but execution %s of %s waits for the one for %s: run orrery job run %s --date %[4]s\n",
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: this execution is for %s, "+
+				"but execution %s of %s is waiting for this job's execution for %s: to start that one, "+
+				"run orrery job run %s --date %[4]s\n",
 				run.Date, x.ID, printer.Plain(x.JobName), x.Date, job)
 		case x.JobName == job && x.Date == run.Date:
-			fmt.Fprintf(cmd.ErrOrStderr(), "warning: execution %s still waits to run for %s too: run orrery execution cancel %[1]s, and next time orrery execution release\n", x.ID, x.Date)
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: execution %s is still waiting to run for %s, "+
+				"so that date would run twice: run orrery execution cancel %[1]s. Next time, "+
+				"start the waiting execution with orrery execution release\n", x.ID, x.Date)
 		}
 	}
 }

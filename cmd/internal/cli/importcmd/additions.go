@@ -75,7 +75,7 @@ func withAdditions(job, stored api.Job, ownedFields []string) (_ api.Job, notes 
 	for _, a := range all {
 		longer := a.addTo(job)
 		if err := problem(longer); !fits && err != nil {
-			notes = append(notes, fmt.Sprintf("loses %s: %v", a.name, err))
+			notes = append(notes, fmt.Sprintf("loses its setting %s: %v", a.name, err))
 			continue
 		}
 		job = longer
@@ -84,7 +84,7 @@ func withAdditions(job, stored api.Job, ownedFields []string) (_ api.Job, notes 
 		}
 	}
 	if kept != nil {
-		notes = append(notes, "keeps "+strings.Join(kept, ", "))
+		notes = append(notes, "keeps these settings from the cluster: "+strings.Join(kept, ", "))
 	}
 	return job, notes
 }

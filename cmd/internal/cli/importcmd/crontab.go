@@ -320,10 +320,13 @@ func requirementsOf(jobs []api.Job) (notes []string) {
 		users = append(users, job.ExecutorConfig["su"])
 	}
 	if users = distinct(users); len(users) > 0 {
-		notes = append(notes, "jobs still run as "+joinFirst(users)+": the agent needs these users in its run-as, or must run as root without one")
+		notes = append(notes, "jobs still run as "+joinFirst(users)+": list these users in the agent's run-as, "+
+			"or run the agent as root without run-as")
 	}
 	if len(tested) > 0 {
-		notes = append(notes, "a false test fails the job, whereas cron ignored it: write `if test …; then …; fi` instead of `test … && …` in "+joinFirst(tested))
+		notes = append(notes, "if a command begins with a test that is false, the execution fails, "+
+			"whereas cron ignored the exit code: write `if test …; then …; "+
+			"fi` instead of `test … && …` in "+joinFirst(tested))
 	}
 	if slices.ContainsFunc(jobs, func(j api.Job) bool { return len(j.Tags) == 0 }) {
 		notes = append(notes, "each job may run on any member: use --tag to keep jobs on the machines that have their files")

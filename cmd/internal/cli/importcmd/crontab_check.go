@@ -75,7 +75,8 @@ func checkCrontabs(cmd *cobra.Command, c *client.Client, paths []string, o cront
 		fmt.Fprintln(cmd.ErrOrStderr(), text)
 	}
 	if failed > 0 {
-		return exit.With(exit.Failed, fmt.Errorf("keep the crontabs: the cluster does not replace %s", check.Plural(failed, "line")))
+		return exit.With(exit.Failed, fmt.Errorf("keep the crontabs: %s failed the check",
+			check.Plural(failed, "line")))
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "%s runs each of these lines: remove them from cron now, or they run twice\n", in.own.Member)
 	return nil
@@ -103,7 +104,8 @@ func (in *inspector) findMember(ctx context.Context, machine string) error {
 	alive := gateway.CandidatesOf(found)
 	if len(alive) != 1 {
 		return orrery.Errorf(orrery.NotFound,
-			"keep the crontabs: no member %s is alive. Start its agent, or name the member with --machine", machine)
+			"keep the crontabs: no member named %s is alive. Start its agent, or name the member with --machine",
+			machine)
 	}
 	in.own = alive[0]
 	return nil

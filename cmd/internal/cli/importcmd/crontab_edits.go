@@ -63,7 +63,8 @@ func settleDoubts(lines []*line, o crontabOptions) error {
 			questions = append(questions, fmt.Sprintf("%s would replace %s, and nothing would run its command %q any more",
 				l.where, l.match.Name, l.match.ExecutorConfig["command"]))
 		case l.conflicts() != "":
-			questions = append(questions, fmt.Sprintf("%s has changed its %s, and so has an edit of its job %s",
+			questions = append(questions, fmt.Sprintf("%s has changed its %s, which conflicts with an edit of its "+
+				"job %s in Orrery",
 				l.where, l.conflicts(), l.match.Name))
 		}
 	}
@@ -71,7 +72,7 @@ func settleDoubts(lines []*line, o crontabOptions) error {
 		return nil
 	}
 	if canAdd {
-		advice += ", or with --add to make new jobs of the lines that have none. To decide for one line, write " +
+		advice += ", or with --add to create new jobs for the lines without a job. To decide for one line, write " +
 			crontab.VarJob + "=NAME above it"
 	}
 	if more := len(questions) - maxQuestions; more > 0 {
@@ -118,7 +119,7 @@ func (conv *conversion) mergeWithJobsOf(lines []*line, o crontabOptions) {
 			conv.note("%s: job %s keeps its time zone %s; --timezone would change that", l.where, l.match.Name, merger.Job.Timezone)
 		}
 		if merger.Kept != nil {
-			conv.note("%s: job %s keeps its edited %s; --job %[2]s --replace would undo that",
+			conv.note("%s: job %s keeps its %s as edited in Orrery; to undo the edit, add --job %[2]s --replace",
 				l.where, l.match.Name, strings.Join(merger.Kept, ", "))
 		}
 		if merger.Unknown != nil {

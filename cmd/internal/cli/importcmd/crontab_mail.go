@@ -72,7 +72,8 @@ func mailNotes(jobs []api.Job) (notes []string) {
 	}
 	if len(users) > 0 {
 		notes = append(notes, "output and failures are mailed to "+joinFirst(distinct(users))+" at the domain of the servers' "+
-			"mail-from, if they have a mail-host: choose a whole address in MAILTO, or for lines without it with --mail-to")
+			"mail-from, if they have a mail-host: to choose a full address, set MAILTO, "+
+			"or use --mail-to for lines without MAILTO")
 	}
 	if len(silent) > 0 {
 		notes = append(notes, "no mail is sent with the output of "+joinFirst(silent))

@@ -240,7 +240,7 @@ func (m *matcher) leftOverNote() string {
 	if names == nil {
 		return ""
 	}
-	return "these jobs have no line in their crontab any more, and keep running: " + joinFirst(names)
+	return "these jobs no longer have a line in their crontab, but are still scheduled: " + joinFirst(names)
 }
 
 // checkNew returns an error if a line without a job must not get one, because it may be a line that already has one.
@@ -252,11 +252,13 @@ func (m *matcher) checkNew(l *line) error {
 		switch {
 		case s.claimed || s.mayShareMachine(l) || s.Schedule != l.job.Schedule || s.isWatched() || l.job.Executor == orrery.ExecutorElsewhere:
 		case maps.Equal(s.Tags, l.job.Tags):
-			return orrery.Errorf(orrery.Conflict, "%s: job %s was imported from an equal line in %s, and has the same tags, so both "+
+			return orrery.Errorf(orrery.Conflict, "%s: job %s was imported from an identical line in %s, "+
+				"and has the same tags, so both "+
 				"could run on one member: give each machine its own --tag. If this is that machine, add --machine %s",
 				l.where, s.Name, s.origin, s.origin.Machine)
 		case s.recorded && s.Name == l.job.Name && s.origin.Machine == l.origin.Machine:
-			return orrery.Errorf(orrery.Conflict, "%s: job %s was imported from an equal line in %s. If this is the crontab of another "+
+			return orrery.Errorf(orrery.Conflict, "%s: job %s was imported from an identical line in %s. "+
+				"If this is the crontab of another "+
 				"machine, name it with --machine. To move the job, edit its tags", l.where, s.Name, s.origin)
 		}
 	}
@@ -270,7 +272,8 @@ func checkName(l *line, all []*line) error {
 	}
 	for _, other := range all {
 		if other.match == nil && other.origin.Command == l.match.origin.Command {
-			return orrery.Errorf(orrery.Conflict, "%s has %s=%s above it, but that job has the command of %s: move the variable",
+			return orrery.Errorf(orrery.Conflict, "%s has %s=%s above it, but that job has the command of %s: "+
+				"move the variable above that line",
 				l.where, crontab.VarJob, l.match.Name, other.where)
 		}
 	}
@@ -324,7 +327,8 @@ func (conv *conversion) nameLines(lines []*line, m *matcher, o crontabOptions) e
 				l.entry.Job = fmt.Sprintf("%s-%d", longName(l), n)
 			}
 			isWanted[l.entry.Job] = true
-			note("%s: becomes %s, because the job %s is %s", l.where, l.entry.Job, other.Name, other.describe())
+			note("%s: the new job is named %s, because the name %s is taken by %s",
+				l.where, l.entry.Job, other.Name, other.describe())
 		}
 	}
 	if text := m.leftOverNote(); text != "" && o.only == nil {
@@ -336,7 +340,7 @@ func (conv *conversion) nameLines(lines []*line, m *matcher, o crontabOptions) e
 // describe says in a few words where a job comes from.
 func (s *storedJob) describe() string {
 	if s.recorded {
-		return "from " + s.origin.String()
+		return "a job from " + s.origin.String()
 	}
-	return "another one"
+	return "another job"
 }

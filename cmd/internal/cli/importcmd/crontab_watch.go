@@ -24,7 +24,8 @@ func (o crontabOptions) checkWatch() error {
 	case o.watch == "":
 		return nil
 	case o.tags != nil || o.only != nil:
-		return exit.Usagef("--watch cannot be combined with --tag or --job: all jobs stay on this machine")
+		return exit.Usagef("--watch cannot be combined with --tag or --job: " +
+			"cron keeps running all the jobs on this machine")
 	case err != nil || (u.Scheme != "http" && u.Scheme != "https") ||
 		u.RawQuery != "" || strings.ContainsAny(o.ping, " \"'#") ||
 		filepath.Base(filepath.Dir(strings.TrimRight(u.Path, "/"))) != "ping":
@@ -43,7 +44,8 @@ func (conv *conversion) writeWatched(files []crontabFile, o crontabOptions) erro
 	}
 	if !crontab.IsOrrery(program) {
 		return fmt.Errorf(
-			"%s: the name of this program must start with orrery, or later imports would take it for a shell",
+			"%s: the name of this program must start with orrery, "+
+				"or later imports would mistake it for an ordinary shell",
 			program,
 		)
 	}
@@ -72,12 +74,14 @@ func (conv *conversion) writeWatched(files []crontabFile, o crontabOptions) erro
 			return err
 		}
 		if !strings.HasSuffix(c.text, "\n") {
-			conv.note("%s: its last line had no line end, so cron may have ignored it until now", filearg.Name(c.path))
+			conv.note("%s: the last line did not end with a newline, so cron may have ignored it until now",
+				filearg.Name(c.path))
 		}
 		conv.note("wrote %s", target)
 	}
 	if len(files) > 0 {
-		conv.note("apply the jobs, then install these crontabs: they need %s to run any command", program)
+		conv.note("apply the jobs, then install these crontabs: they run every command through %s, "+
+			"so do not move or delete that file", program)
 	}
 	return nil
 }
@@ -90,7 +94,8 @@ func checkUsers(files []crontabFile, program string) error {
 		for _, e := range c.entries {
 			name := cmp.Or(e.User, ownerOf(c.path))
 			if !checked[name] && !platform.CanRun(name, program) {
-				return exit.Usagef("%s:%d: user %s may not run %s, so cron would fail this line: install it where all users may, such as /usr/local/bin, and import with that copy",
+				return exit.Usagef("%s:%d: user %s may not run %s, so cron would fail this line: "+
+					"install orrery where all users may run it, such as /usr/local/bin, and import with that copy",
 					filearg.Name(c.path), e.Line, name, program)
 			}
 			checked[name] = true

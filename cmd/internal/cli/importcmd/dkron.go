@@ -150,7 +150,7 @@ const (
 	neverDue        = "were never due: their schedule became @manually"
 	shortened       = "ran in whole seconds: their @every was rounded as in Dkron"
 	ignoredZone     = "have a timezone that Dkron ignores with @daily and the like: they use the time zone of Dkron's servers"
-	zoneless        = "have no time zone, so Dkron used its servers': set it with --timezone"
+	zoneless        = "have no time zone, so Dkron used the time zone of its servers: name that zone with --timezone"
 	executorPlugin  = "need an executor plugin on a member, such as the one Dkron used"
 	processorPlugin = "have a processor that needs a plugin"
 	inCycle         = "form a cycle, which is not allowed: remove one parent_job"

@@ -111,14 +111,16 @@ func convertChecks(checks []healthcheck) *conversion {
 		}
 	}
 	if len(periodic) > 0 {
-		found.note("a silence of %s is noticed after once to twice their period plus grace time: with their real schedules, it is noticed sooner", joinFirst(periodic))
+		found.note("missing pings of %s are noticed only after one to two times the sum of period and grace time: "+
+			"to notice them sooner, give the jobs their real schedules", joinFirst(periodic))
 	}
 	if len(withoutUUID) > 0 {
-		found.note("no UUID is known for %s: to keep such URLs working, list the checks with a read-write API key",
+		found.note("no UUID is known for %s: to keep ping URLs with a UUID working, "+
+			"list the checks with a read-write API key",
 			joinFirst(withoutUUID))
 	}
 	if len(notified) > 0 {
-		found.note("integrations are not imported: set notify on the servers, or in %s", joinFirst(notified))
+		found.note("integrations are not imported: set notify on the servers, or in the jobs %s", joinFirst(notified))
 	}
 	return found
 }
@@ -160,7 +162,9 @@ func (c healthcheck) job() api.Job {
 func replaceByCheck(job, stored *api.Job) error {
 	if stored.Executor != orrery.ExecutorElsewhere {
 		return orrery.Errorf(orrery.Conflict,
-			"nothing is applied: members run the job %s, and would stop: rename that job, or leave the check out", job.Name)
+			"nothing is applied: the job %s already exists, "+
+				"and members would stop running it if the check replaced it: rename that job, or leave the check out",
+			job.Name)
 	}
 	return nil
 }
@@ -182,15 +186,18 @@ func (c healthcheck) differences(job orrery.Job) (all []string) {
 		c.InMail || c.InSubject || c.Subject+c.SubjectFail != "",
 		"it filters emails, and pings by email are not supported: send them by HTTP, with the exit code at the end of the URL",
 	)
-	note(c.Methods == http.MethodPost, "it ignores all but POST, whereas here GET and HEAD count too: keep its URL away from link previews and mail scanners")
-	note(c.Status == "paused" && !c.ManualResume, "a ping ends its pause, but not here: run orrery job enable %s",
+	note(c.Methods == http.MethodPost, "Healthchecks accepts only POST for it, "+
+		"whereas Orrery also counts GET and HEAD as pings: keep its URL away from link previews and mail scanners")
+	note(c.Status == "paused" && !c.ManualResume, "in Healthchecks a ping ends its pause, "+
+		"but in Orrery the job stays disabled: run orrery job enable %s",
 		job.Name)
 	note(
 		c.Status == "new",
-		"it was never pinged, so Healthchecks does not alert; here it is missed until its pings begin",
+		"it was never pinged, so Healthchecks does not alert; Orrery reports the job as missed until its pings begin",
 	)
 	if gap := shortestGap(job); c.Schedule != "" && gap < job.StartDeadline {
-		note(true, "its grace time is %s, but a ping is missed at the next due time, after as little as %s: if its runs can be later, give it a longer @every as its schedule",
+		note(true, "its grace time is %s, but Orrery counts a ping as missed at the next due time, "+
+			"after as little as %s: if pings can be later than that, give the job a longer @every as its schedule",
 			text.FormatDuration(job.StartDeadline), text.FormatDuration(gap))
 	}
 	return all

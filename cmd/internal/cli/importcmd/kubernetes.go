@@ -106,7 +106,7 @@ func (i *cronJobImport) read(stdin io.Reader, paths []string) error {
 		}
 	}
 	if len(others) > 0 {
-		i.note("skipped what is not a CronJob of batch/v1: %s", joinFirst(distinct(others)))
+		i.note("skipped the objects that are not batch/v1 CronJobs: %s", joinFirst(distinct(others)))
 	}
 	return nil
 }
@@ -233,11 +233,12 @@ func (i *cronJobImport) noteNamespaces() {
 		}
 	}
 	if len(withoutNamespace) > 0 {
-		i.note("%s: no namespace, so the pod may start in any: add --tag %s=NAME:1",
+		i.note("%s: no namespace is set, so the pod may start in any member's namespace: add --tag %s=NAME:1",
 			joinFirst(withoutNamespace), i.namespaceTag)
 	}
 	if len(namespaces) > 0 {
-		i.note("each job needs a member with its kubernetes-namespace: %s", joinFirst(distinct(namespaces)))
+		i.note("each job needs a member whose kubernetes-namespace is the job's namespace: %s",
+			joinFirst(distinct(namespaces)))
 	}
 }
 
@@ -273,7 +274,7 @@ func (i *cronJobImport) switchSteps(applied bool) []string {
 		"The first command warns that no enabled job matches. That is expected: the second creates the jobs.",
 		"Wait until ACTIVE is 0:",
 		strings.Join(show, "\n"),
-		"Then start the jobs, with what became due since:",
+		"Then resume the jobs, and run the due times that were missed during the pause:",
 		"  orrery resume " + pause + " --missed all",
 	}
 }

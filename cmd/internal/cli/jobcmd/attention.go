@@ -58,7 +58,8 @@ func acknowledgeCommand() *cobra.Command {
 				fmt.Fprintln(cmd.OutOrStdout(), printer.Plain(describe.AcknowledgedProblem(a)))
 			}
 			if a.Acknowledged != nil && !a.Owed && cmd.Flags().Changed("for") {
-				fmt.Fprintln(cmd.ErrOrStderr(), "note: no work is owed, so it returns after that time only if it continues or happens again")
+				fmt.Fprintln(cmd.ErrOrStderr(), "note: no work is owed, so after that time the problem is reported "+
+					"only if it continues or happens again")
 			}
 		}
 		return err
@@ -136,7 +137,8 @@ func dismissCommand() *cobra.Command {
 			return err
 		}
 		if n := describe.CountUndone(before, name); n > 1 && !all && request.Execution == "" && request.Date == "" {
-			return orrery.Invalidf("%d runs are not done: expected --execution, --date or --all; see orrery job attention %s",
+			return orrery.Invalidf("%d executions have unfinished work: expected --execution, --date or --all; "+
+				"see orrery job attention %s",
 				n, name)
 		}
 		left, err := c.Dismiss(cmd.Context(), name, request)

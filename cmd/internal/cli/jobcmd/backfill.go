@@ -102,7 +102,7 @@ func backfillCommand() *cobra.Command {
 			return exit.With(
 				exit.Failed,
 				fmt.Errorf("%d of %s did not succeed: %s",
-					sum.Total-sum.Succeeded, printer.Plural(sum.Total, "run"),
+					sum.Total-sum.Succeeded, printer.Plural(sum.Total, "execution"),
 					cmp.Or(howToRepeat(all, b.Jobs), "see orrery job attention")),
 			)
 		}
@@ -164,7 +164,8 @@ func printFailedDates(w io.Writer, all []api.BackfillJob) {
 			fmt.Fprintf(w, "%s did not succeed for %s\n", b.Job, strings.Join(left, ", "))
 		}
 		if len(b.SettledDates) > 0 {
-			fmt.Fprintf(w, "%s is now done, dismissed or under way for %s\n", b.Job, strings.Join(b.SettledDates, ", "))
+			fmt.Fprintf(w, "%s needs no retry for %s: that work is now done, dismissed or in progress\n",
+				b.Job, strings.Join(b.SettledDates, ", "))
 		}
 	}
 }
@@ -218,7 +219,7 @@ func howToRetry(shares []api.BackfillJob) (lines []string) {
 			continue
 		}
 		if b.Failed > 0 {
-			lines = append(lines, "to retry the failures that are left, run orrery job retry "+b.Job+" --all")
+			lines = append(lines, "to retry the remaining failures, run orrery job retry "+b.Job+" --all")
 		}
 		if b.Cancelled > 0 {
 			lines = append(lines, "to retry a cancelled or skipped date, run orrery execution retry ID; "+

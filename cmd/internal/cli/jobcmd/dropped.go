@@ -34,7 +34,7 @@ func droppedCommand() *cobra.Command {
 		case dismiss:
 			return output.PrintOnSuccess(cmd,
 				c.DismissDroppedWrites(cmd.Context()),
-				"dismissed the dropped writes; the jobs stay as they are",
+				"emptied the list of lost changes; the jobs stay as they are",
 			)
 		case len(names) > 0:
 			return printDropped(cmd, c, names[0])
@@ -58,12 +58,14 @@ func printDropped(cmd *cobra.Command, c *client.Client, name string) error {
 	i := slices.IndexFunc(all, func(d api.DroppedWrite) bool { return d.Job == name })
 	switch {
 	case i < 0:
-		return fmt.Errorf("no dropped write of job %q is known: see orrery job dropped", name)
+		return fmt.Errorf("no lost change to job %q is known: see orrery job dropped", name)
 	case all[i].Deleted:
-		return fmt.Errorf("the dropped write deleted job %q: run orrery job delete %s", name, name)
+		return fmt.Errorf("the lost change was the deletion of job %q: to repeat it, run orrery job delete %s",
+			name, name)
 	case all[i].Definition == nil:
 		return fmt.Errorf(
-			"the definition of job %q was not kept, as there were too many: take it from your files or a backup",
+			"the definition of job %q was not kept, because too many changes were lost: "+
+				"take it from your files or a backup",
 			name,
 		)
 	}

@@ -40,7 +40,7 @@ func rerunEarlyCommand() *cobra.Command {
 				names = append(names, job.Name)
 			}
 			if len(names) == 0 {
-				fmt.Fprintln(cmd.ErrOrStderr(), "no job has early runs")
+				fmt.Fprintln(cmd.ErrOrStderr(), "no job has executions that ran early")
 			}
 		}
 		var failed error

@@ -76,7 +76,8 @@ func warnOfOldMember(ctx context.Context, c *client.Client, w io.Writer) error {
 		return fmt.Errorf("find out the release of the member: %w", err)
 	}
 	if lacksRules(self.Agent["version"]) {
-		fmt.Fprintf(w, "# warning: the release of %s does not show the rules of definitions, so they may mean something "+
+		fmt.Fprintf(w, "# warning: %s runs an older release that omits the key rules, "+
+			"so these definitions may mean something "+
 			"else on another cluster: export through an upgraded member\n", self.Agent["name"])
 	}
 	return nil

@@ -208,6 +208,7 @@ func dueTable(zone *time.Location, dated bool) func([]api.Occurrence) printer.Ta
 // stored job of the same name may have earlier rules, and keeps them when the file is applied.
 func noteAssumedRules(w io.Writer, job orrery.Job) {
 	if job.Rules == 0 && domain.CountsWorkingDates(job) {
-		fmt.Fprintf(w, "note: by the current rules; if an earlier release has stored the job, orrery job next %s shows its dates\n", job.Name)
+		fmt.Fprintf(w, "note: these due times follow the current release's rules; "+
+			"a job that an earlier release stored may have others: see orrery job next %s\n", job.Name)
 	}
 }

@@ -248,7 +248,8 @@ func (f *follower) acquireStream() bool {
 	}
 	f.mu.Unlock()
 	if !full {
-		f.printError(fmt.Errorf("following %d executions, the maximum: the others are shown as these end; name jobs to see their output sooner", maxFollowed))
+		f.printError(fmt.Errorf("already following %d executions, which is the maximum: "+
+			"further executions are shown as these end; name jobs to see their output sooner", maxFollowed))
 	}
 	if tooMany {
 		return false

@@ -129,7 +129,8 @@ func compareRuns(x, y api.Execution) int {
 	return cmp.Or(cmp.Compare(x.Group, y.Group), x.CreatedAt.Compare(y.CreatedAt), lookup.CompareIDs(x, y))
 }
 
-var errShadowed = orrery.Errorf(orrery.NotFound, "several runs of the job have this id, and only one can be read")
+var errShadowed = orrery.Errorf(orrery.NotFound, "several executions of the job have this id, "+
+	"and only the latest one's output can be read")
 
 // isShadowed reports whether the output of all[i] cannot be requested, because a later execution has the same job and
 // the same ID. A request for output names only those two. all must be sorted by [compareRuns].

@@ -111,18 +111,18 @@ func (l *logsFlags) check(cmd *cobra.Command) (err error) {
 	case given("limit") && (l.limit < 1 || l.limit > maxLimit):
 		return exit.Usagef("--limit %d: expected 1 to %d", l.limit, maxLimit)
 	case given("until") && l.follow:
-		return exit.Usagef("--until and --follow: expected only one of them")
+		return exit.Usagef("--until cannot be combined with --follow")
 	case given("during") && l.follow:
-		return exit.Usagef("--during and --follow: expected only one of them")
+		return exit.Usagef("--during cannot be combined with --follow")
 	case given("tail") && given("grep") && !l.follow:
-		return exit.Usagef("--tail and --grep: expected only one of them, except with --follow")
+		return exit.Usagef("--tail cannot be combined with --grep, except with --follow")
 	case given("grep"):
 		l.pattern, err = runs.ParsePattern(l.text, l.ignoreCase)
 		if err != nil {
 			return exit.Usagef("--%v", err)
 		}
 	case l.ignoreCase:
-		return exit.Usagef("--ignore-case: expected --grep too")
+		return exit.Usagef("--ignore-case needs --grep")
 	}
 	return nil
 }

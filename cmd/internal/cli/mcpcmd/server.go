@@ -119,7 +119,7 @@ func (ts *toolServer) checkReadOnly(ctx context.Context, to connect.Flags) (need
 	if err == nil && slices.Contains([]string{"run", "write", "admin"}, session.Scope) {
 		err = orrery.Errorf(
 			client.Denied,
-			"%s runs an older release, which cannot limit a token to reading: use a token with the scope read",
+			"%s runs an older release, which cannot limit a token to reading: use a token with the role read",
 			session.Member,
 		)
 	}

@@ -248,6 +248,6 @@ func (e *excerpt) text(advice string) string {
 	if e.tail {
 		part = "last"
 	}
-	return fmt.Sprintf("%s\n(the %s %d of %d bytes: %s)\n",
+	return fmt.Sprintf("%s\n(truncated to the %s %d of %d bytes: %s)\n",
 		strings.TrimSuffix(strings.ToValidUTF8(string(kept), "?"), "\n"), part, len(kept), e.total, advice)
 }

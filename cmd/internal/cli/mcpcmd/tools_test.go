@@ -17,9 +17,9 @@ func TestExcerptsEndAtLines(t *testing.T) {
 	}{
 		{false, "", `^\(no output\)$`},
 		{true, "a\xffb\n", `^a\?b\n$`},
-		{false, strings.Repeat(line, 100), `^(é{49}x\n)+\(the first 8100 of 10000 bytes: narrow\)\n$`},
-		{true, strings.Repeat(line, 100), `^(é{49}x\n)+\(the last 8100 of 10000 bytes: narrow\)\n$`},
-		{true, strings.Repeat("é", 5000) + "\n", `^\?é+\n\(the last 8192 of 10001 bytes`},
+		{false, strings.Repeat(line, 100), `^(é{49}x\n)+\(truncated to the first 8100 of 10000 bytes: narrow\)\n$`},
+		{true, strings.Repeat(line, 100), `^(é{49}x\n)+\(truncated to the last 8100 of 10000 bytes: narrow\)\n$`},
+		{true, strings.Repeat("é", 5000) + "\n", `^\?é+\n\(truncated to the last 8192 of 10001 bytes`},
 	} {
 		e := &excerpt{tail: tt.tail}
 		for part := range strings.SplitAfterSeq(tt.text, "x") {

@@ -289,7 +289,7 @@ func resume(cmd *cobra.Command, c *client.Client, name, missed string) error {
 		fmt.Fprintln(cmd.ErrOrStderr(), "the schedule is still paused: run orrery resume")
 	}
 	if still.Writes {
-		fmt.Fprintln(cmd.ErrOrStderr(), "job writes are still paused: run orrery resume --writes")
+		fmt.Fprintln(cmd.ErrOrStderr(), "creating and changing jobs is still paused: run orrery resume --writes")
 	}
 	printActivePauses(cmd, c)
 	return nil

@@ -68,7 +68,7 @@ func warnIfUnused(cmd *cobra.Command, c *client.Client, name string, isNew bool)
 	if !slices.ContainsFunc(all, func(v api.NamedView) bool { return v.Name == name && v.AllUsers == 0 }) {
 		return
 	}
-	text := "no job uses it, so it holds nothing back"
+	text := "no job uses it, so its capacity has no effect"
 	if isNew {
 		text = "it is new, and " + text
 	}

@@ -86,7 +86,7 @@ func testCommand(readLocal func(*pflag.FlagSet) (notify.Hooks, error)) *cobra.Co
 }
 
 var errNoReceiver = errors.New("no receiver is configured: set notify, mail-host or webhook-endpoint, " +
-	"and check that you can read the configuration; or name one from orrery notify list")
+	"and check that you can read the configuration; or name a receiver from orrery notify list")
 
 // receiverLookupTimeout limits the request for the names of the receivers, which only improve an error message.
 const receiverLookupTimeout = 2 * time.Second
@@ -99,7 +99,7 @@ func askForReceiver(ctx context.Context, c *client.Client) error {
 	names, err := receiverNames(ctx, c)
 	switch {
 	case err != nil:
-		return exit.Usagef("%w (which failed: %v)", errNoReceiver, err)
+		return exit.Usagef("%w (listing the cluster's receivers failed: %v)", errNoReceiver, err)
 	case len(names) == 0:
 		return exit.Usagef("%w", errNoReceiver)
 	}

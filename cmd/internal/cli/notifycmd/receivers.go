@@ -82,7 +82,7 @@ func listedReceiver(ctx context.Context, c *client.Client, name string) api.Rece
 func warnOfOpenIncidents(cmd *cobra.Command, former api.Receiver) {
 	if former.Incidents && former.Error != "" {
 		output.PrintWarnings(cmd.ErrOrStderr(), "receiver", former.Name, []string{
-			"close its open incidents by hand, because Orrery cannot: " + former.Error,
+			"close its open incidents by hand, because Orrery cannot notify this receiver: " + former.Error,
 		})
 	}
 }

@@ -92,7 +92,7 @@ func setMoves(jobs []rehearse.Job, given []string) error {
 func (r *rehearseFlags) suggest(cmd *cobra.Command, day rehearse.Rehearsal) error {
 	if !slices.ContainsFunc(day.Jobs, func(j rehearse.Job) bool { return j.Later > 0 }) {
 		return exit.Usagef(
-			"--suggest: no job may be moved: expected --move 'backup-*=1h', or %s: 1h in the metadata of jobs",
+			"--suggest: no job may be moved: expected --move 'backup-*=1h', or the label %s: 1h on the jobs",
 			rehearse.MoveKey,
 		)
 	}
@@ -114,7 +114,8 @@ func (r *rehearseFlags) suggest(cmd *cobra.Command, day rehearse.Rehearsal) erro
 			return 0, 0, err
 		}
 		before, after = both.Before.Trouble(), both.After.Trouble()
-		fmt.Fprintf(stderr, "%s: %s runs are late, missed or skipped, and %s with the suggestion\n",
+		fmt.Fprintf(stderr, "%s: %s executions are late, missed or skipped with the current times, "+
+			"and %s with the suggestion\n",
 			trial.Name, rehearse.Count(before), rehearse.Count(after))
 		return before, after, nil
 	})
@@ -181,7 +182,7 @@ func checkAgreement(s *rehearse.Score, percent float64) error {
 	if agree := 100 * float64(s.Agree) / float64(s.Runs); agree < percent {
 		return exit.With(
 			exit.Failed,
-			fmt.Errorf("%.1f %% of the runs matched the forecast, expected at least %g %%", agree, percent),
+			fmt.Errorf("%.1f %% of the executions matched the forecast, expected at least %g %%", agree, percent),
 		)
 	}
 	return nil

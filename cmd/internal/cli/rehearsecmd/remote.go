@@ -87,7 +87,7 @@ func (r *rehearseFlags) failIfWorse(both comparison) error {
 	}
 	return exit.With(
 		exit.Failed,
-		fmt.Errorf("%d runs are late, missed, skipped or overdue with the change, %d without",
+		fmt.Errorf("%d executions are late, missed, skipped or overdue with the change, and %d without it",
 			both.After.Trouble(), both.Before.Trouble()),
 	)
 }

@@ -189,7 +189,8 @@ func (s *sourceFlags) readCluster(day *rehearse.Rehearsal, cmd *cobra.Command) e
 	state, err := backupcmd.ReadState(from)
 	if _, newer := errors.AsType[*snapshotfile.Newer](err); newer {
 		err = orrery.Errorf(
-			orrery.Conflict, "the cluster runs a later release than this program: upgrade it, or add --remote",
+			orrery.Conflict, "the cluster runs a later release than this program: upgrade this program, "+
+				"or add --remote",
 		)
 	}
 	if err = errors.Join(err, from.Close()); err != nil {
@@ -210,7 +211,8 @@ func (s *sourceFlags) readCluster(day *rehearse.Rehearsal, cmd *cobra.Command) e
 // readPast reads the cluster's state, and the jobs of --snapshot if given.
 func (s *sourceFlags) readPast(day *rehearse.Rehearsal, cmd *cobra.Command) error {
 	if len(s.files)+len(s.crontabs) > 0 {
-		return exit.Usagef("%s: expected the jobs of a cluster, or a --snapshot of them", s.pastFlag())
+		return exit.Usagef("%s cannot be combined with --file or --crontab: it needs the jobs of a cluster, "+
+			"or a --snapshot of them", s.pastFlag())
 	}
 	if err := s.readCluster(day, cmd); err != nil || s.snapshot == "" {
 		return err
@@ -253,7 +255,8 @@ func (s *sourceFlags) history(day *rehearse.Rehearsal) (rehearse.History, error)
 		day.From = start.In(day.From.Location()).Truncate(time.Minute).Add(time.Minute)
 	}
 	if err == nil && !day.To.After(day.From) {
-		err = orrery.Errorf(orrery.NotFound, "%s starts later, at %s", s.recording, printer.Time(start))
+		err = orrery.Errorf(orrery.NotFound, "the recording %s does not cover the rehearsed period: it starts at %s",
+			s.recording, printer.Time(start))
 	}
 	return history, err
 }

@@ -26,7 +26,7 @@ func confirmSettings(cmd *cobra.Command, c *client.Client, changes client.Settin
 		fmt.Fprintln(cmd.ErrOrStderr(), printer.Plain(line))
 	}
 	if !yes && printer.Terminal(cmd.InOrStdin()) == nil {
-		return exit.Usagef("nothing was changed: add --yes to accept this")
+		return exit.Usagef("nothing was changed: add --yes to accept these effects")
 	}
 	return prompt.Confirm(cmd, yes, "Change the settings?")
 }
@@ -47,15 +47,16 @@ func effectsOf(ctx context.Context, c *client.Client, changes client.Settings) (
 
 // possibleEffects stands in for the plan of a member that is too old to make one.
 func possibleEffects(before, after orrery.ClusterConfig) (lines []string) {
-	const unknown = "; the member's release is too old to say which"
+	const unknown = "; the member runs an older release, which cannot list them"
 	if after.HistoryMaxAge < before.HistoryMaxAge || after.HistoryMaxBytes < before.HistoryMaxBytes {
 		lines = append(lines, "this can delete executions"+unknown)
 	}
 	if after.RequestsMaxAge < before.RequestsMaxAge || after.RequestsKept < before.RequestsKept {
-		lines = append(lines, "fewer writes will be remembered: an older one takes effect twice if it is sent again")
+		lines = append(lines, "the cluster will remember fewer write requests: "+
+			"if a client resends a request that is no longer remembered, it takes effect twice")
 	}
 	if after.Zone != before.Zone || after.Compat != before.Compat || after.DkronPlacement != before.DkronPlacement {
-		lines = append(lines, "this can move jobs"+unknown)
+		lines = append(lines, "this can change when or where jobs run"+unknown)
 	}
 	return lines
 }

@@ -151,7 +151,7 @@ func suggestFlagsOf(relative, cmd *cobra.Command) {
 	cmd.SetFlagErrorFunc(func(failed *cobra.Command, err error) error {
 		unknown, ok := errors.AsType[*pflag.NotExistError](err)
 		if ok && failed == cmd && relative.Flag(unknown.GetSpecifiedName()) != nil {
-			return exit.Usagef("%w: did you mean %s, which has it?", err, relative.CommandPath())
+			return exit.Usagef("%w: did you mean %s, which has that flag?", err, relative.CommandPath())
 		}
 		return otherwise(failed, err)
 	})

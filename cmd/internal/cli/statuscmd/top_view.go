@@ -130,7 +130,7 @@ func (v *topView) summary(now time.Time) []styledLine {
 	}
 	if v.err != nil {
 		since := v.loaded.In(printer.Zone()).Format("15:04:05 MST")
-		verdict = styledLine{fmt.Sprintf("Nothing is known since %s, %s ago", since, api.Ago(v.loaded, now)), styleBad}
+		verdict = styledLine{fmt.Sprintf("No update since %s, %s ago", since, api.Ago(v.loaded, now)), styleBad}
 	}
 	if v.paused {
 		verdict.text += "   (frozen, p continues)"

@@ -81,14 +81,14 @@ const maxRows = 2000
 func printUpcomingNotes(cmd *cobra.Command, u api.Upcoming) {
 	w := cmd.ErrOrStderr()
 	if u.Paused {
-		fmt.Fprintln(w, "warning: the schedule is paused: none of this runs before orrery resume")
+		fmt.Fprintln(w, "warning: the schedule is paused: none of these executions start until you run orrery resume")
 	}
 	if u.Cut {
-		fmt.Fprintln(w, "warning: too many runs to count: choose a shorter period or fewer jobs")
+		fmt.Fprintln(w, "warning: too many executions to count: choose a shorter period or fewer jobs")
 	}
 	if len(u.Busiest) > 0 {
 		top := u.Busiest[0]
-		fmt.Fprintf(w, "the busiest minute is %s, with %d: %s\n",
+		fmt.Fprintf(w, "the busiest minute is %s, with %d due: %s\n",
 			printer.Time(top.At), top.Count, printer.Plain(strings.Join(top.Jobs, ", ")))
 	}
 }

@@ -129,7 +129,7 @@ func (r Reader) inNamedZone(flag string, wall api.Time, name string) (time.Time,
 				return at, nil
 			}
 			if shown != "UTC" {
-				hint = fmt.Sprintf("; at that time %s has %s", at.Location(), shown)
+				hint = fmt.Sprintf("; at that time, the abbreviation for %s is %s", at.Location(), shown)
 			}
 		}
 	}
@@ -190,6 +190,6 @@ func WarnOfDST(cmd *cobra.Command, flag string, wall, taken time.Time) {
 	case 2:
 		verb = "repeats"
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "warning: --%s: DST %s %s in %s; taking %s\n",
+	fmt.Fprintf(cmd.ErrOrStderr(), "warning: --%s: DST %s %s in %s; using %s\n",
 		flag, verb, wall.Format("2006-01-02 15:04"), zone, taken.Format(time.RFC3339))
 }

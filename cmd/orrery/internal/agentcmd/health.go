@@ -48,7 +48,9 @@ func sendHealth(w http.ResponseWriter, r *http.Request, h api.Health) {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 	default:
-		http.Error(w, "the agent on this machine is a remote worker, which has no API: name the cluster's with --addr. To take the worker out, run orrery member delete NAME there", http.StatusBadRequest)
+		http.Error(w, "the agent on this machine is a remote worker, which has no API: "+
+			"pass the URL of the cluster's API with --addr. To remove this worker, "+
+			"run orrery member delete NAME with that --addr", http.StatusBadRequest)
 		return
 	}
 	_ = json.NewEncoder(w).Encode(h) // the client may be gone

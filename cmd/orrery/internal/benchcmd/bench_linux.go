@@ -180,7 +180,8 @@ func runBench(cmd *cobra.Command, o bench.Options, flags benchFlags, chosen []be
 		return exit.Usagef("--output %q: expected table or json", flags.Format)
 	}
 	if o.Servers < 1 || o.Clients < 1 || o.Kills < 1 || o.Idle < 0 || o.Duration < time.Second {
-		return exit.Usagef("--servers, --clients, --kills, --idle and --duration: expected at least 1, 1, 1, 0 and 1s")
+		return exit.Usagef("expected at least 1 for --servers, --clients and --kills, at least 0 for --idle, " +
+			"and at least 1s for --duration")
 	}
 	if slices.ContainsFunc(slices.Concat(o.Rates, o.Jobs, []int{o.Bookings}), func(n int) bool { return n < 1 }) {
 		return exit.Usagef("--rate, --jobs and --bookings: expected numbers from 1")
@@ -191,7 +192,7 @@ func runBench(cmd *cobra.Command, o bench.Options, flags benchFlags, chosen []be
 	if o.Archive &&
 		(o.Addr != "" ||
 			!slices.ContainsFunc(chosen, func(m bench.Measurement) bool { return m.Name == "executions" })) {
-		return exit.Usagef("--archive: expected the measurement executions, without --addr")
+		return exit.Usagef("--archive needs the measurement executions, and cannot be combined with --addr")
 	}
 	if slices.ContainsFunc(o.Jobs, func(n int) bool { return n > store.MaxJobs }) {
 		return exit.Usagef("--jobs: expected at most %d, the limit of a cluster", store.MaxJobs)

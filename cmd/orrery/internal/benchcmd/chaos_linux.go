@@ -116,7 +116,7 @@ func (c chaosFlags) breaker(remote bool) (bench.Breaker, error) {
 	case !remote:
 		return nil, nil
 	case own && c.containers != "":
-		return nil, exit.Usagef("--containers cannot be combined with commands")
+		return nil, exit.Usagef("--containers cannot be combined with --kill, --pause, --cut, --slow or --heal")
 	case c.containers != "":
 		return bench.Containers(c.containers)
 	case len(commands) == 0:
@@ -191,7 +191,7 @@ func (c chaosFlags) confirm(cmd *cobra.Command, plan string) error {
 	if c.dryRun {
 		return errDryRun
 	}
-	return prompt.Confirm(cmd, c.yes || c.to.Config.Address == "", "Break it?")
+	return prompt.Confirm(cmd, c.yes || c.to.Config.Address == "", "Inject these faults into the cluster?")
 }
 
 // untilHealed returns a context that ends with the first signal that would end the process. Until done is
@@ -225,7 +225,7 @@ func readEarlierResult(path string) (*bench.Result, error) {
 	}
 	var earlier bench.Result
 	if err := json.Unmarshal(saved, &earlier); err != nil || earlier.Measurement != "chaos" {
-		return nil, exit.Usagef("--compare %s: expected the output of an earlier run with -o json", path)
+		return nil, exit.Usagef("--compare %s: expected the output of an earlier orrery bench chaos -o json", path)
 	}
 	earlier.Former = nil
 	return &earlier, nil
