@@ -65,7 +65,7 @@ func TestARunIsApproved_long(t *testing.T) {
 		b.Says("you bypassed the approval")
 	})
 	o.as(t, "a change is noticed", o.issue("shop", "write"), wanted, func(t *testing.T, b *browsertest.Tab) {
-		matches(b, ".question", "echo first.*version=1.4.2.*3 itemseu, us, asia.*Startedby root.*Time limit")
+		matches(b, ".question", "echo first.*version=1.4.2.*3 itemseu, us, asia.*Startedby root.*Approve by")
 		inspect(b, "approval-asked")
 		b.Press("Approve")
 		putRelease(o.member, "second")
@@ -129,7 +129,7 @@ func TestAPhoneApprovesThroughTheLogin_long(t *testing.T) {
 	matches(b, ".question", "version=1.4.2")
 	b.Picture(*pictures, "approval-phone")
 	b.Press("Approve")
-	b.Says("The audit log names you")
+	b.Says("The audit log records your name")
 	b.Press("Approve")
 	wantItems(m, "release", "asia:succeeded eu:succeeded us:succeeded")
 }

@@ -68,7 +68,7 @@ func TestPagesContinueInTheArchive_long(t *testing.T) {
 	m.ask("POST", "v1/snapshot", snapshot) // so that the audit log needs the archive, too
 	m.ready()
 	load("jobs/late")
-	b.Says("No recent execution is kept")
+	b.Says("The history has no recent execution")
 	b.Picture(*pictures, "archive-restored-job")
 
 	files, _ := filepath.Glob(dir + "/runs/*/*/*/*.jsonl.gz")

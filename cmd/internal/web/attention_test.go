@@ -84,7 +84,7 @@ func TestFromTroubleToItsCure_long(t *testing.T) {
 				matches(b, row(k.kind+" "+k.job), k.says)
 			}
 		}
-		matches(b, row("failed enrich"), "Stranded behind it: load, dashboard")
+		matches(b, row("failed enrich"), "Dependent jobs that cannot run: load, dashboard")
 		inspect(b, "attention-now")
 	}}, {"the backup is silent", func(_ *member, b *browsertest.Tab) { // 2 clicks
 		visit(b, "")

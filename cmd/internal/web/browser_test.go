@@ -182,11 +182,11 @@ func TestThePageSurvivesAFailover_long(t *testing.T) {
 	}
 	shown.ask("POST", "v1/jobs", `{"name":"beat","schedule":"@every 1s","executor":"shell","command":"true"}`)
 	b := open(t, shown, "")
-	b.Says(leader.name + " has led since")
+	b.Says(leader.name + " has been the leader since")
 	if err := leader.process.Signal(syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	b.Wait(fmt.Sprintf(`/(\S+) has led since/.exec(document.body.innerText)?.[1] !== %q && / has led since/.test(document.body.innerText)`, leader.name))
+	b.Wait(fmt.Sprintf(`/(\S+) has been the leader since/.exec(document.body.innerText)?.[1] !== %q && / has been the leader since/.test(document.body.innerText)`, leader.name))
 	b.Says(leader.name + " does not answer")
 	before := browsertest.JS[string](b, `document.querySelector(".figures").innerText`)
 	b.Wait(fmt.Sprintf(`document.querySelector(".figures").innerText !== %q`, before)) // jobs run, and one sees it

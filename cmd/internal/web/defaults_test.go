@@ -67,7 +67,7 @@ func TestFormsStartFromTheValuesInForce_long(t *testing.T) {
 	}}, {"another setting leaves the events at their default", func(m *member, b *browsertest.Tab) {
 		m.ask("POST", "v1/jobs", `{"name":"report","schedule":"0 0 2 * * * 2024,2100","command":"false"}`)
 		b.Press("Change the settings")
-		b.Fill("Time zone for jobs that set none", "Asia/Tokyo")
+		b.Fill("Time zone for jobs that set no timezone", "Asia/Tokyo")
 		b.Press("Save")
 		b.Says("this changes the due times of 1 job")
 		inspect(b, "settings-confirm-zone")

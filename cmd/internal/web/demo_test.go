@@ -67,7 +67,7 @@ func TestDemo_long(t *testing.T) {
 	inspect(b, "demo-earlier")
 
 	visit(b, "")
-	b.Says("Stranded behind it")
+	b.Says("Dependent jobs that cannot run")
 	inspect(b, "demo-now")
 
 	visit(b, "jobs/match-payments")

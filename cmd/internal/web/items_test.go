@@ -99,7 +99,7 @@ func keepsTheKeysOfARoll(m *member, b *browsertest.Tab) {
    stop_after: 10%, approval: {role: write, within: 8h}, command: echo one}
 `)
 	const keys = "for each part of split.parts.*first 1, then 25% at a time.*stops once 10% have failed" +
-		".*on the member of split.*approved by a person with the role write within 8h[^0]"
+		".*on the member of split.*needs approval by a person with the role write within 8h[^0]"
 	goTo(b, "jobs/pack/edit")
 	b.Wait(`document.querySelector("textarea")?.value.includes("echo one")`)
 	b.Says("No changes")

@@ -32,7 +32,7 @@ func TestBackRestoresTheScrollPosition_long(t *testing.T) {
 	browsertest.JS[bool](b, `(`+row+`.scrollIntoView({ block: "center" }), true)`)
 	b.Wait(inSight)
 	b.Press("job-070")
-	b.Says("It has never run.")
+	b.Says("This job has never run.")
 	browsertest.JS[bool](b, `(history.back(), true)`)
 	b.Wait(inSight)
 

@@ -110,7 +110,7 @@ func testsADraft(t *testing.T, m *member, b *browsertest.Tab) {
 
 	stopped := filepath.Join(t.TempDir(), "stopped")
 	b.Fill("Definition", draft("trap 'touch "+stopped+"; exit' TERM; echo waiting; sleep 600 & wait"))
-	says(".test-note", "The text has changed")
+	says(".test-note", "The definition has changed")
 	b.Press("Test run")
 	says(".test-output", "waiting") // while it runs
 	b.Press("Stop")
@@ -151,7 +151,7 @@ func fitsThePreview(_ *testing.T, m *member, b *browsertest.Tab) {
 func takesAQuietMinute(_ *testing.T, _ *member, b *browsertest.Tab) {
 	goTo(b, "new")
 	b.Fill("Definition", "name: another\nschedule: "+crowded+" # at night\nexecutor: shell\ncommand: \"true\"\n")
-	b.Says("12 other jobs start at 02:00, plus 1 frequent one; 02:42 is quiet.")
+	b.Says("12 other jobs start at 02:00, plus 1 frequent job; 02:42 is quiet.")
 	wantUsable(b)
 	b.Press("Use 02:42")
 	b.Says("Runs at 02:42")

@@ -23,7 +23,7 @@ func (m *member) hang() (resume func()) {
 func TestPagesSaySinceWhenTheyKnowNothing_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
-	const unknown = `^Nothing is known since .*\d\d:\d\d`
+	const unknown = `^No status update since .*\d\d:\d\d`
 	m := start(t)
 	m.ask("POST", "v1/jobs", `{"name":"backup","schedule":"@manually","command":"true"}`)
 	b := open(t, m, "cluster")

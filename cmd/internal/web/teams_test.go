@@ -142,9 +142,9 @@ func TestEachRoleIsOfferedWhatItMayDo_long(t *testing.T) {
 		b.Says("run helpdesk")
 		b.Press("Tokens")
 		offers(b, "Scopes, Secrets, Tokens, Revoke run of shop, Revoke write of shop, Revoke admin of shop")
-		b.Says("Your token cannot create others")
+		b.Says("Your token cannot create tokens")
 		b.Press("Revoke admin of shop")
-		b.Says("You are logged in with it.")
+		b.Says("You are logged in with this token.")
 	})
 	o.as(t, "admin of all", rootToken, "scopes", func(_ *testing.T, b *browsertest.Tab) {
 		b.Press("New scope")
@@ -164,7 +164,7 @@ func TestEachRoleIsOfferedWhatItMayDo_long(t *testing.T) {
 		offers(b, "Scopes, Secrets, Tokens")
 		b.Says("first add an admin’s token")
 		b.Press("Tokens")
-		b.Says("The API is still open without one")
+		b.Says("The API does not require a token yet")
 		offers(b, "Scopes, Secrets, Tokens")
 	})
 }
@@ -187,7 +187,7 @@ func TestSecretsAreSetReplacedAndDeleted_long(t *testing.T) {
 	b.Fill("Name", "smtp")
 	b.Fill("Value", "first\nsecond\n")
 	selectIn(b, "shop")
-	b.Press("Only for jobs that an admin of the cluster writes")
+	b.Press("Only for jobs saved by a cluster admin")
 	b.Press("Save")
 	b.Says("A secret named smtp already exists.")
 	inspect(b, "secret-new")
@@ -200,7 +200,7 @@ func TestSecretsAreSetReplacedAndDeleted_long(t *testing.T) {
 	inspect(b, "secrets")
 
 	b.Press("Replace shop-pem")
-	b.Says("The next executions of print get the new one.")
+	b.Says("The next executions of print use the new value.")
 	b.Press("Generate a key")
 	b.Check("the key can be read", `/^[0-9a-f]{48}$/.test(document.querySelector("textarea:not(.masked)").value)`)
 	b.Fill("Value", "third\n")

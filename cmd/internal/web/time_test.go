@@ -203,7 +203,7 @@ func keepsAJobsPauseToItself(m *member, b *browsertest.Tab) {
 	m.ask("POST", "v1/jobs/clean/pause?until=3d", "")
 	m.until("statements is paused", func() bool { return len(namedOf(m, api.KindPause)) == 4 })
 	goTo(b, "calendar")
-	b.Says("Paused after too many failures, until it succeeds: statements")
+	b.Says("Paused after too many failures, until an execution succeeds: statements")
 	b.Says("Skips Mon 1 Mar 2100 07:00: mail")
 	b.Says("Paused without an end: none-*")
 	b.Check("the list has no text of the validator", `!/missing|unknown user/.test(document.body.innerText)`)
@@ -285,7 +285,7 @@ func importsHolidays(m *member, b *browsertest.Tab) {
 	b.Wait(`!document.querySelector("dialog")`)
 	has("2100-05-03 Founding day", "2100-05-06 Himmelfahrt")
 	b.Press("Undo")
-	b.Says("feasts is as it was.")
+	b.Says("feasts is restored.")
 	has("2100-05-06 Ascension", "2100-05-17 Pentecôte")
 
 	goTo(b, "calendar?from=2100-05-05&job=invoices")

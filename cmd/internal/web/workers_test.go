@@ -39,7 +39,7 @@ func TestARemoteWorkerFromItsTokenToItsRemoval_long(t *testing.T) {
 		return strings.Contains(string(o.ask("GET", "v1/members", "")), `"note"`)
 	})
 	b.Says("admitted till")
-	b.Says("forgets workers after 1h away")
+	b.Says("removes workers after 1h away")
 	b.Press("Revoke berlin of shop")
 	b.Says("on the Cluster page: till.")
 	inspect(b, "worker-token-revoke")
@@ -56,9 +56,9 @@ func TestARemoteWorkerFromItsTokenToItsRemoval_long(t *testing.T) {
 		b.Says(says)
 		b.Press(action)
 	}
-	confirm("Drain till", "jobs that name them will wait")
+	confirm("Drain till", "jobs that require those tags will wait")
 	b.Says("Undrain")
-	confirm("Remove till", "Its key is revoked")
+	confirm("Remove till", "This revokes the worker’s key")
 	b.Says("its token berlin admits workers until")
 	b.Wait(`!document.querySelector(".members [data-key=till]")`)
 }

@@ -59,4 +59,6 @@ export function account(more) {
 
 /** @param {typeof me.roles[0]} grant */
 const describeRole = ({ scope, role, group }) => h("li", null, h("b", null, role), ` in ${scopeName(scope)} `,
-  group && h("span", { class: "soft", title: "What gives you this role" }, group === "*" ? "everyone" : group));
+  group
+    && h("span", { class: "soft", title: "The group or address that gives you this role" },
+      group === "*" ? "everyone" : group));

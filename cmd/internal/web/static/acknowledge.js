@@ -29,16 +29,16 @@ const spans = [["4h", "4 hours"], ["24h", "a day"], ["72h", "3 days"], ["168h", 
  * @param {string} name
  */
 export async function acknowledge(kind, name) {
-  const note = h("input", { autocomplete: "off", autofocus: true, placeholder: "Who is on it, or a ticket" });
+  const note = h("input", { autocomplete: "off", autofocus: true, placeholder: "Who is working on it, or a ticket" });
   const usual = span(seconds((await loadDefaults()).acknowledge_for));
   const lasts = h("select", null, h("option", { value: "" }, `until it is fixed, at most ${usual}`),
     spans.map(([value, text]) => h("option", { value }, `${text}, even if it returns`)));
   const done = await ask(`Acknowledge ${name}?`,
     [
       h("p", null, kind === "job" && "This covers all of the job’s problems. ",
-        "It stays listed with your name, but no longer counts here or in alerts. " +
+        "The entry stays listed with your name, but no longer needs attention or triggers alerts. " +
           "Jobs run as before."),
-      h("div", { class: "fields" }, labelled("Note", note), labelled("It lasts", lasts)),
+      h("div", { class: "fields" }, labelled("Note", note), labelled("Duration", lasts)),
     ],
     {
       does: "Acknowledge",

@@ -44,7 +44,7 @@ export function pauseText(window) {
     [window.from, window.last].map((at) => time(at, { seconds: Date.parse(at ?? "") % 60_000 !== 0 }));
   switch (window.cause) {
     case "failures":
-      return "Paused after too many failures, until it succeeds";
+      return "Paused after too many failures, until an execution succeeds";
     case "skip":
       if (window.from === window.last) return ["Skips ", first];
       return window.active ? ["Skips all due times up to ", last] : ["Skips all due times from ", first, " to ", last];

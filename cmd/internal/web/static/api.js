@@ -20,7 +20,7 @@ export class Problem extends Error {
 
 /** unreachable is the problem of a request without a response. */
 export const unreachable = () =>
-  new Problem("This member does not respond. It or the network may be down.", "unreachable", 0);
+  new Problem("This member does not respond. The member or the network may be down.", "unreachable", 0);
 
 /** latest is the log index of the newest response. Later responses must not be older. */
 let latest = 0;

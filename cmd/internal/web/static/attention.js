@@ -32,7 +32,7 @@ export const kinds = /** @type {Record<string, [label: string, one: string, seve
  * @param {Attention} a
  */
 export const predicate = (a) =>
-  (a.kind === "failed" && !a.failing ? "has work undone" : kinds[a.kind]?.[1] ?? "needs attention");
+  (a.kind === "failed" && !a.failing ? "has unfinished work" : kinds[a.kind]?.[1] ?? "needs attention");
 
 /**
  * kindBadge names the kind; it is grey once acknowledged.
@@ -63,12 +63,12 @@ export const sentence = (clause) => `${clause.replace(/^[a-z](?=[a-z]* )/, (lett
  * @returns {Child}
  */
 export const consequences = (a) => [a.stranded?.length
-    ? h("p", null, "Stranded behind it: ", a.stranded.map((job, i) => [i > 0 && ", ", jobLink(job)]), ".")
+    ? h("p", null, "Dependent jobs that cannot run: ", a.stranded.map((job, i) => [i > 0 && ", ", jobLink(job)]), ".")
     : null,
   a.cure.advice && h("p", {class: "soft"}, sentence(a.cure.advice)),
   a.cure.newer_success
-    && h("p", {class: "soft"}, `Execution ${a.cure.newer_success} has succeeded since, but for other work.`),
-  a.more && h("p", null, h("a", {href: jobAddress(a.job)}, `${a.more} more of this job`)), whoKnows(a.acknowledged)];
+    && h("p", {class: "soft"}, `Execution ${a.cure.newer_success} succeeded later, but it did different work.`),
+  a.more && h("p", null, h("a", {href: jobAddress(a.job)}, `${a.more} more for this job`)), whoKnows(a.acknowledged)];
 
 /**
  * whoKnows says who has acknowledged something, if anybody has.

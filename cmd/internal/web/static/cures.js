@@ -21,14 +21,18 @@ export async function dismiss({job, kind, cause, date, execution: shown, behind,
     : execution       ? `execution ${execution}`
           : date
           ? `the work for ${date}`
-          : "all undone work";
+          : "all unfinished work";
   const done = await ask(`Dismiss ${what} of ${job}?`,
     [
       h("p", null, h("b", null, sentence(cause))),
-      one && bookings > 1 && h("p", null, "That is only the latest of these bookings. The page of the job lists them."),
-      h("p", null, "The work stays undone and is no longer listed. Later jobs do not run. The audit log names you."),
+      one && bookings > 1
+        && h("p", null, "This dismisses only the latest of these bookings. The job’s page lists them all."),
+      h("p", null,
+        "The work is not done, and no longer needs attention. Dependent jobs do not run. " +
+          "The audit log records your name."),
       h("div", { class: "fields" }, labelled("Note", note)),
-      one && h("fieldset", { "aria-label": "Options" }, choice(all, `Also all other undone work of ${job}`)),
+      one
+        && h("fieldset", { "aria-label": "Options" }, choice(all, `Also dismiss all other unfinished work of ${job}`)),
     ],
     {
       does: "Dismiss",
@@ -45,7 +49,8 @@ export async function dismiss({job, kind, cause, date, execution: shown, behind,
  * @param {boolean} started
  */
 export async function cancel(job, id, started) {
-  const effect = started ? "It is stopped on all its members and not retried." : "It will not start.";
+  const effect =
+    started ? "The execution is stopped on all its members, and is not retried." : "The execution will not start.";
   const sure = await confirm(
     `Cancel execution ${id} of ${job}?`, effect, "Cancel the execution", { danger: true, stay: "Go back" });
   if (!sure) return;
@@ -60,7 +65,7 @@ export async function cancel(job, id, started) {
  */
 export async function cancelAll(job) {
   const sure = await confirm(`Cancel all executions of ${job}?`,
-    "Those that run are stopped, and those that wait will not start. The job is not changed.", "Cancel them",
+    "Running executions are stopped, and waiting executions will not start. The job is not changed.", "Cancel them",
     { danger: true, stay: "Go back" });
   if (!sure) return;
   /** @type {import("../api").Execution[][]} */

@@ -31,7 +31,7 @@ export async function find() {
   await openDialog("Find", (close) => {
     const input = h("input", {
       type: "search",
-      placeholder: "A name, a description, a key, a number",
+      placeholder: "Name, description, key or number",
       "aria-label": "Find",
       role: "combobox",
       "aria-expanded": "true",

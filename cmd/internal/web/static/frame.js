@@ -115,7 +115,7 @@ function drawBanners() {
  * @param {() => void} redraw
  */
 function drawZone(redraw) {
-  const names = { local: `Yours: ${zoneName(zone.local)}`, UTC: "UTC", job: "The job’s, on the page of a job" };
+  const names = { local: `Your zone: ${zoneName(zone.local)}`, UTC: "UTC", job: "The job’s zone, on a job’s page" };
   show(zoneLine,
     me.name
       && h("label", null, "Times in ", h("b", null, zoneName(zone.of())),
@@ -186,8 +186,8 @@ const keysHelp = [
   ["g c", "cluster"],
   ["g t", "scopes, secrets and tokens"],
   ["j  k", "next row, previous row"],
-  ["Enter", "open it"],
-  ["x", "select it"],
+  ["Enter", "open the row"],
+  ["x", "select the row"],
   ["Esc", "close the dialog or the menu"],
   ["?", "this list"],
 ];
@@ -197,8 +197,8 @@ export function help() {
   /** @param {string} keys */
   const shown = (keys) => keys.split(/ +/).map((key, i) => [i > 0 && " ", h("kbd", null, key)]);
   const rows = keysHelp.map(([keys, does]) => h("div", null, h("dt", null, shown(keys)), h("dd", null, does)));
-  return openDialog("Keys",
-    (close) => [h("h2", null, "Keys"), h("dl", { class: "keys" }, rows),
+  return openDialog("Keyboard shortcuts",
+    (close) => [h("h2", null, "Keyboard shortcuts"), h("dl", { class: "keys" }, rows),
       h("footer", null, h("button", { onclick: () => close(), autofocus: true }, "Close"))]);
 }
 

@@ -19,7 +19,7 @@ function showCode(code) {
     h("p", null, "Paste this code into the terminal where you ran ", h("code", null, "orrery login"), ":"),
     h("pre", null, code),
     h("button", { class: "primary", onclick: () => copy(code) }, "Copy"),
-    h("p", { class: "banner amber" }, "Give it to nobody else: they could act as you."),
+    h("p", { class: "banner amber" }, "Do not share this code: anyone who has it could act as you."),
   ];
 }
 

@@ -133,10 +133,10 @@ export function notifyBoxes(write) {
     read(text, one) {
       written = one ? triggersIn(text) : null;
       node.disabled = !written?.length;
-      note.textContent = !written ? "Written in the text"
+      note.textContent = !written ? "Edit notify.when in the definition"
         : written.length
-        ? "Only these, also for its webhook; stuck executions are not reported"
-        : "In force without a list of its own";
+        ? "Only these events, also for the job’s webhook"
+        : "Default for jobs that choose no events";
       if (written?.length) tick(written);
     },
     /**

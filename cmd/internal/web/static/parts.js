@@ -19,10 +19,10 @@ export const causes = /** @type {Record<string, string>} */ ({
   manual: "by hand",
   chain: "after another job",
   backfill: "backfill",
-  boot: "start of its member",
+  boot: "member start",
   booking: "booked",
   repair: "repair",
-  ping: "elsewhere, not due",
+  ping: "ping while not due",
 });
 
 /** causeChoices are the causes in a filter. Webhooks, files and messages make bookings too. */
@@ -95,7 +95,7 @@ const reasons = /** @type {Record<string, string>} */ ({
   paused: "it was due in a pause",
   disabled: "the job was disabled",
   deleted: "the job was deleted",
-  cut_off: "its member lost the leader",
+  cut_off: "its member lost contact with the leader",
   silent: "its member stopped responding",
   restarted: "its member restarted, or its pod was lost",
   refused: "its member refused it",

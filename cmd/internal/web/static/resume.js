@@ -29,7 +29,7 @@ export const heldWarnings = ({lost, still_held: still, schedule_paused: all}) =>
   [
     still
       && `${all ? "The pause of the whole schedule" : "Another pause"} still holds ` +
-        `${plural(still, "due time")}. They are decided when it ends.`,
+        `${plural(still, "due time")}. Whether they run is decided when that pause ends.`,
     lost && `${plural(lost, "due time")} will be skipped for being older than misfire_window.`,
   ].filter(Boolean),
   "odd");

@@ -59,12 +59,12 @@ export async function askToRun(name, again) {
     job.description
       ? h("p", { class: "purpose" }, linked(job.description))
       : command && !isRedacted(command) && h("p", null, h("code", { class: "command" }, command)),
-    running > 0 && h("p", null, h("b", null, "It is already running.")),
-    job.approval && h("p", null, "It will wait for an approval."),
-    job.disabled && h("p", null, "It is disabled, and stays so."),
+    running > 0 && h("p", null, h("b", null, "This job is already running.")),
+    job.approval && h("p", null, "The execution will wait for an approval."),
+    job.disabled && h("p", null, "The job is disabled. Running it by hand does not enable it."),
     stopped
       && h("p", { class: "amber", role: "note" }, h("b", null, `This will not start ${stopped.joins?.join(", ")}. `),
-        "A new execution starts a new chain. To continue the one that has stopped, retry ",
+        "A new execution starts a new chain. To continue the chain that has stopped, retry ",
         h("a", {
           href: executionAddress(name, stopped.cure.execution ?? ""),
           onclick: (/** @type {Event} */ event) => /** @type {Element} */ (event.target).closest("dialog")?.close()
@@ -86,14 +86,14 @@ export async function askToRun(name, again) {
     },
       h("summary", null, "For another date, or later"),
       h("div", { class: "bar" }, labelled("For the date", date), labelled(`Start at, in ${zoneOf(job)}`, at),
-        labelled("Key, to run only once", key))),
+        labelled("Key (prevents duplicates)", key))),
   ];
   const id = await ask(`Run ${name} now?`, body, {
     does: "Run",
     preview: async () => booked()
       && h("p", { class: "soft" },
-        "This books an execution, for the date on which it starts. " +
-          "It replaces a waiting booking with the same key."),
+        "This books an execution, whose date is the day on which it starts. " +
+          "A waiting booking with the same key is replaced."),
     act: async () => {
       if (!booked()) return start(name, { values: params.values(), date: date.value, items: items.values() });
       if (items.values().length > 0) {
@@ -123,7 +123,8 @@ function listNote(job, former) {
     }
   });
   /** @type {HTMLElement} */
-  const note = h("p", null, `Its list comes from ${parents.join(" or ")}. Run by hand, it gets no results from there, `,
+  const note = h("p", null,
+    `This job gets its items from ${parents.join(" or ")}. When you run it by hand, it gets no results from there, `,
     "only what you enter here. ", parents.filter((parent) => !isWithheld(parent)).map(instead));
   return parents.length > 0 && note;
 }
@@ -157,7 +158,7 @@ async function book(job, values, query) {
     return;
   }
   toast(execution
-      ? ["It has already started: ", h("a", { href: executionAddress(job, execution) }, `${job} ${execution}`), "."]
+      ? ["The booking has started: ", h("a", { href: executionAddress(job, execution) }, `${job} ${execution}`), "."]
       : [`${job} is booked for `, time(at), "."]);
 }
 

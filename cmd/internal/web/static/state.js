@@ -111,7 +111,7 @@ export const cluster = {
 
 /** unknownSince is what the pages say in place of a verdict while cluster.error is set. */
 export const unknownSince = () =>
-  (cluster.at ? `Nothing is known since ${when(cluster.at, zone.of())}.` : "The state of the cluster is unknown.");
+  (cluster.at ? `No status update since ${when(cluster.at, zone.of())}.` : "The state of the cluster is unknown.");
 
 /** forget drops the overview, when it may no longer be shown as the present. */
 export function forget() {

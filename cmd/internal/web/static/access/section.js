@@ -70,7 +70,7 @@ export async function section(page, o) {
         some.length ? o.view(some.slice(0, listed), list.refresh) : empty("No name matches."),
         some.length > listed
           && h("p", { class: "soft" },
-            `These are the first ${listed} of ${digits(some.length)}. The filter finds the others.`)
+            `These are the first ${listed} of ${digits(some.length)}. Use the filter to find the others.`)
       ];
     },
   });

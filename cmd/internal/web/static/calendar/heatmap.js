@@ -149,8 +149,8 @@ export const offTimes = ({holidays = [], pauses = []}) => h("ul", {class: "off-t
       first.job ? pauseText(first) : [period(first), h("span", {class: "soft"}, ` · ${first.whom}`)],
       more.length > 0
         && (more.length < mostWindows - 1
-            ? `, and ${plural(more.length, "more time")}`
-            : `; only its first ${mostWindows} times are marked`))));
+            ? `, and ${plural(more.length, "more period")}`
+            : `; only the first ${mostWindows} periods are shown`))));
 
 /**
  * weekday renders a date whose month narrow screens hide.
@@ -228,10 +228,10 @@ export function free(answer) {
       .filter((gap) => gap.to.getTime() > Date.now());
   return h("section", { class: "panel framed" },
     h("header", null, h("h2", null, "Free periods"),
-      answer.folded ? h("span", { class: "soft end" }, "apart from frequent jobs") : null),
+      answer.folded ? h("span", { class: "soft end" }, "ignoring frequent jobs") : null),
     h("div", { class: "body" },
       all.length === 0
-        ? empty("There are no gaps.")
+        ? empty("There are no free periods.")
         : h("ul", { class: "rows" },
             all.map((gap) => h("li", { "data-key": gap.from.toISOString() },
                       h("time", { datetime: gap.from.toISOString() },

@@ -29,7 +29,7 @@ export async function importCalendar() {
   const scope =
     h("select", null, scopes.map((value) => h("option", { value, selected: value === team() }, value || "all scopes")));
   const scopeField = labelled("Scope", scope);
-  const merge = segments("It exists", [["add", "Add to its dates"], ["replace", "Replace its dates"]]);
+  const merge = segments("This calendar exists", [["add", "Add to its dates"], ["replace", "Replace its dates"]]);
 
   /**
    * @type {Map<string, Imported[]>} the latest conversion by its options, so that typing a name does not send the
@@ -39,7 +39,7 @@ export async function importCalendar() {
   async function convert() {
     const chosen = [...files.files ?? []];
     if (chosen.length > mostFiles) {
-      throw new Error(`These are ${chosen.length} files: choose at most ${mostFiles} at once.`);
+      throw new Error(`You chose ${chosen.length} files. Choose at most ${mostFiles} at once.`);
     }
     const words = (/** @type {string} */ key, /** @type {HTMLInputElement} */ field) =>
       field.value.split(",").map((word) => [key, word.trim()]);
@@ -103,7 +103,7 @@ export async function importCalendar() {
     undoable(`${definition.calendar} is saved.`, async () => {
       await request(former ? "PUT" : "DELETE", path,
         { body: former?.definition, headers: { "If-Match": `"${version}"` } }); // a later edit stays
-      return `${definition.calendar} is ${former ? "as it was" : "deleted"}.`;
+      return `${definition.calendar} is ${former ? "restored" : "deleted"}.`;
     });
   }
 
@@ -116,7 +116,7 @@ export async function importCalendar() {
       h("div", { class: "pair" }, labelled("Calendar", name), scopeField),
       h("datalist", { id: "calendar-names" }, stored.map((view) => h("option", { value: view.name }))),
       merge.node,
-      h("details", null, h("summary", null, "Choose among the holidays"),
+      h("details", null, h("summary", null, "Filter the holidays"),
         h("div", { class: "import-form" }, labelled("Region", region), labelled("Except", except),
           labelled("Only", only))),
       ),
@@ -164,7 +164,8 @@ function effect(change, dates, former) {
       [
         ...withoutFields(change),
         ...moves.filter((move) => instant(move.past))
-          .map((move) => [`${move.job} would have been due at `, at(move.past), ", which has passed and does not run."])
+          .map((move) => [`${move.job} would have been due at `, at(move.past),
+                 ". That time has passed, so the job does not run for it."])
                                                            ],
       "odd"),
                                                        ];

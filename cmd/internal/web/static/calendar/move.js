@@ -41,14 +41,14 @@ export function cautions(moves) {
     return n > 0 && h("li", null, plural(n, `job ${one}`, `jobs ${many}`));
   };
   const all = [
-    say((m) => m.once === "repeats", "has just been due, and will run again at its new time.",
-      "have just been due, and will run again at their new times."),
-    say((m) => m.skipped, "has been due today, so a pause will skip its new time once.",
-      "have been due today, so pauses will skip their new times once."),
+    say((m) => m.once === "repeats", "was just due, and will run again at its new time.",
+      "were just due, and will run again at their new times."),
+    say((m) => m.skipped, "was already due today, so a pause will skip its new time once.",
+      "were already due today, so pauses will skip their new times once."),
     say((m) => m.once === "skips", "will skip its next due time, because the new time has passed.",
       "will skip their next due times, because the new times have passed."),
-    say((m) => m.scope, "is applied from files: change it there too, or the next apply moves it back.",
-      "are applied from files: change them there too, or the next apply moves them back."),
+    say((m) => m.scope, "is defined in a file. Change the file too, or the next apply moves the job back.",
+      "are defined in files. Change the files too, or the next apply moves the jobs back."),
   ].filter(Boolean);
   return all.length > 0 && h("ul", { class: "mistakes odd" }, all);
 }
@@ -175,7 +175,7 @@ export async function moveMinute(at, filter, changed) {
     close = done;
     return [
       h("h2", null, title),
-      h("p", { class: "soft" }, "They are spread evenly between these times. Their days stay the same.",
+      h("p", { class: "soft" }, "The jobs are spread evenly between these times, and still run on the same days.",
         names.length === most && ` These are the first ${plural(most, "job")}.`),
       h("div", { class: "bar" }, labelled("First start", first), labelled("Last start", last)), list, notes, footer
     ];

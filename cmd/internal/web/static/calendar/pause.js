@@ -182,9 +182,9 @@ async function preview(answers, inZone) {
   };
   return h("div", { class: "pause-effect" },
     h("p", null, h("b", null, pauseText(window), repeat && `, and then ${repeat}`, ". "),
-      whom === "members" ? "Nothing starts on these members meanwhile."
+      whom === "members" ? "No job starts on these members during the pause."
         : !until         ? "These jobs do not start until somebody ends the pause."
-                         : !held?.due && "No job is due during it."),
+                         : !held?.due && "No job is due during the pause."),
     held && held.due > 0
       && h("details", null,
         h("summary", null,

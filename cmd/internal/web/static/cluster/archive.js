@@ -21,15 +21,17 @@ export const archive = (signal) =>
 
 /** @param {import("../../api").Archive} a */
 function view(a) {
-  if (!a.url) return h("p", { class: "soft" }, "Off. To keep history: ", h("code", null, "orrery archive set URL"));
+  if (!a.url)
+    return h("p", { class: "soft" },
+      "No archive is set. To keep history for longer: ", h("code", null, "orrery archive set URL"));
   const output = a.output_waiting && `${plural(a.output_waiting, "attempt")} on ${members(a.output_members ?? [])}`;
   /** @type {[string, import("../dom.js").Child][]} */
   const facts = [
     ["Address", a.endpoint ? `${a.url} at ${a.endpoint}` : a.url],
     ["ID", a.id],
     ["Last written", a.written_at ? time(a.written_at) : "never"],
-    ["Waiting", `${a.waiting} executions and audit entries`],
-    ["Waiting output", output || (a.unreachable ? "none known" : "none")],
+    ["Not yet archived", `${a.waiting} executions and audit entries`],
+    ["Output not yet archived", output || (a.unreachable ? "none known" : "none")],
     ["No answer from", a.unreachable && members(a.unreachable)],
     ["Error", a.error && h("span", { class: "amber" }, a.error)],
   ];

@@ -42,14 +42,14 @@ export function verdict({all, alive, needed, spare}, led = true) {
     return {
       text: `${there}: too few to elect a leader.`,
       kind: "bad",
-      more: `${needed} are needed. Start the others: until then no job starts and nothing can be changed.`
+      more: `A quorum needs ${needed} servers. Until you start more, no job starts and nothing can be changed.`
     };
   }
   if (!led) {
     return {
       text: `${there}: there is no leader.`,
       kind: "bad",
-      more: "They are enough to elect a leader. If that takes more than a few seconds, check their logs."
+      more: "The servers have a quorum. If the election takes more than a few seconds, check their logs."
     };
   }
   if (all === 1) {
@@ -152,7 +152,8 @@ export function table(known, {filter, limit, showAll}, done) {
                    h("td", { class: "tags" },
                      shownTags(m).map(
                        ([name, value]) => h("span",
-                         isGranted(m, name) ? { class: "tag granted", title: "From its token" } : { class: "tag" },
+                         isGranted(m, name) ? { class: "tag granted", title: "Granted by the worker’s token" }
+                                            : { class: "tag" },
                          `${name}=${value}`))),
                    h("td", { class: "executors soft" }, (m.executors ?? []).join(", ")),
                    h("td", { class: "does" }, buttons(known, m, done)))),
@@ -160,9 +161,9 @@ export function table(known, {filter, limit, showAll}, done) {
           (peer) => h("tr", { "data-key": `log ${peer.node}`, "data-row": true },
             h("td", { class: "name" }, h("b", null, peer.node), h("span", { class: "soft" }, peer.address)),
             h("td", { class: "state" }, badge("lost", "unknown")),
-            h("td", { class: "part", colspan: 5 }, peer.voter ? "raft server with a vote" : "raft server"),
+            h("td", { class: "part", colspan: 5 }, peer.voter ? "voting raft server" : "raft server"),
             h("td", { class: "does" }, remove(known, peer.node, true, done)))))),
-    !members.length && h("p", { class: "soft rest" }, "No member has this in its name or tags."),
+    !members.length && h("p", { class: "soft rest" }, "No member’s name or tags match the filter."),
     members.length > limit
       && h("p", { class: "soft rest" }, `These are the first ${limit} of ${plural(members.length, "member")}. `,
         h("button", { type: "button", class: "small", onclick: showAll }, "Show all"))
@@ -193,14 +194,14 @@ function role(known, m) {
   if (m.remote) return [`remote worker for ${scopeName(m.remote.scope)}`, wayIn(m.remote)];
   if (!m.server) return "worker";
   if (leads(known, m.Name)) {
-    return [h("b", null, "leads"), cluster.overview?.since && [" since ", time(cluster.overview.since)]];
+    return [h("b", null, "leader"), cluster.overview?.since && [" since ", time(cluster.overview.since)]];
   }
   const behind = cluster.overview?.behind.find((/** @type {import("../../api").Lag} */ lag) => lag.member === m.Name);
   if (behind?.entries) {
     return h("span", { class: "amber" }, `server, ${plural(behind.entries, "entry", "entries")} behind`);
   }
   const peer = known.peers?.find((each) => each.node === m.Name);
-  return known.peers && !peer ? "server, not in raft" : peer && !peer.voter ? "server without a vote yet" : "server";
+  return known.peers && !peer ? "server, not a raft peer" : peer && !peer.voter ? "server, not voting yet" : "server";
 }
 
 /**
@@ -280,15 +281,16 @@ async function drain(known, m, done) {
   const n = known.running?.get(m.Name) ?? 0;
   const confirmed = await confirm(`Drain ${m.Name}?`,
     [
-      h("p", null, "It gets no new work until it is undrained, even after a restart. ",
-        n ? `Running there, and allowed to finish: ${plural(n, "execution")}.` : "Nothing is running there.",
-        m.server && " It keeps its vote."),
+      h("p", null, "The member gets no new work until you undrain it, even after a restart. ",
+        n ? `It will finish ${plural(n, "running execution")}.` : "Nothing is running there.",
+        m.server && " It remains a voting server."),
       !others.length
         ? h("p", { class: "warns" },
-            m.remote ? "No other member has the tags of its token: jobs that name them will wait."
+            m.remote ? "No other member has the tags of this worker’s token, so jobs that require those tags will wait."
                      : "No other member accepts work: all jobs will wait.")
         : lost.length > 0
-          && h("p", { class: "warns" }, `No other member has ${lost.join(", ")}: jobs that need it will wait.`),
+          && h("p", { class: "warns" },
+            `No other member has the executor ${lost.join(", ")}, so jobs that need it will wait.`),
     ],
     `Drain ${m.Name}`);
   if (confirmed) await setDrained(m.Name, true, done);
@@ -345,7 +347,9 @@ function remove(known, name, server, done) {
         [
           h("p", null,
             `Only remove a member that will not return. If ${name} is just restarting, wait: it rejoins by itself.`),
-          server && h("p", null, "It loses its vote. ", after && ["Then: ", h("b", null, after.text)]),
+          server
+            && h("p", null, "The server no longer counts for the quorum. ",
+              after && ["After the removal: ", h("b", null, after.text)]),
         ],
         `Remove ${name}`, { danger: true });
       if (!confirmed) return;
@@ -374,10 +378,11 @@ function removeWorker(known, { Name: name }, done) {
       const confirmed = await confirm(`Remove ${name}?`,
         [
           h("p", null,
-            "Its key is revoked, and it gets no more jobs. To return, it needs an empty data-dir and a valid token."),
+            "This revokes the worker’s key, so it gets no more jobs. To rejoin, it needs an empty data-dir " +
+              "and a valid token."),
           n > 0
             && h("p", { class: "warns" },
-              `Running there, and will be lost: ${plural(n, "execution")}. To avoid that, drain it first.`),
+              `${plural(n, "running execution")} will be lost. To avoid that, drain the worker first.`),
         ],
         `Remove ${name}`, { danger: true });
       if (!confirmed) return;

@@ -19,7 +19,8 @@ export function absence(/** @type {RemoteWorker} */ w) {
   return [
     w.away_since && h("div", { class: "soft" }, "since ", time(w.away_since, { seconds: false })),
     w.away_up_to && h("div", { class: "soft" }, `may be away for ${shortDuration(w.away_up_to)}`),
-    w.away_since && w.forget_after && h("div", { class: "soft" }, `forgotten after ${shortDuration(w.forget_after)}`),
+    w.away_since && w.forget_after
+      && h("div", { class: "soft" }, `removed after ${shortDuration(w.forget_after)} away`),
   ];
 }
 
@@ -30,6 +31,6 @@ export function wayIn(/** @type {RemoteWorker} */ {certificate_expires_at: expir
   return [
     expires
       && h("div", { class: left < notice ? "amber" : "soft" }, `certificate ${verb} `, time(expires, { ago: true })),
-    copy && h("div", { class: "amber" }, "copy of its key seen ", time(copy.at, { ago: true })),
+    copy && h("div", { class: "amber" }, "another machine used its key ", time(copy.at, { ago: true })),
   ];
 }

@@ -16,29 +16,35 @@ const megabyte = 1 << 20;
 
 /** known lists the settings with their labels, kinds and descriptions. */
 const known = /** @type {[string, string, Kind, string][]} */ ([
-  ["zone", "Time zone", "text", "for jobs that set none"],
+  ["zone", "Time zone", "text", "for jobs that set no timezone"],
   ["misfire_after", "Missed after", "span", "a job that would start later than this follows its misfire rule"],
   ["lost_after", "Lost after", "span", "if a member is silent this long, its executions count as lost"],
   ["heartbeat_every", "Heartbeat", "span", "how often members report to the leader"],
-  ["max_clock_skew", "Clock skew", "span", "a clock is reported if it is this far from the cluster’s median"],
+  ["max_clock_skew", "Clock skew", "span", "warn if a member’s clock differs this much from the cluster’s median"],
   [
     "history_max_age", "Keep history for", "span",
-    "failures, misses and repairs are kept this long. Successes go sooner if a job runs often. " +
-      "A job that sets history keeps only that many"
+    "older executions are deleted. A job that runs often loses its successes sooner, " +
+      "and the job’s history key can limit it further"
   ],
   [
     "history_max_bytes", "Keep history up to", "megabytes",
-    "for all jobs together. When it is full, the largest histories lose their oldest successes"
+    "for all jobs together. At this limit, the jobs with the most history lose their oldest successes"
   ],
-  ["requests_max_age", "Remember requests for", "span", "a request that is repeated within this time counts once"],
-  ["requests_kept", "Requests remembered", "count", "beyond this number, the oldest are forgotten"],
+  [
+    "requests_max_age", "Remember requests for", "span",
+    "an API request that repeats an idempotency key within this time takes effect only once"
+  ],
+  [
+    "requests_kept", "Requests remembered", "count",
+    "the maximum number of idempotency keys; the oldest are dropped first"
+  ],
   ["compat", "Compatibility", "text", "dkron applies Dkron’s rules to jobs that do not set compat"],
   ["dkron_placement", "Dkron’s placement", "yes", "jobs whose tags have no count run on every matching member"],
   ["notify_before", "Webhooks at start", "yes", "call the members’ webhooks when an execution starts"],
-  ["notify_after", "Webhooks at end", "ends", "call them when it ends"],
+  ["notify_after", "Webhooks at end", "ends", "call the members’ webhooks when an execution ends"],
   [
     "notify_when", "Notify people of", "list",
-    "unless a job or its scope chooses other events. Only a job can turn off “late” and “stuck”"
+    "the default events, unless a job or its scope chooses others. Only a job can turn off “late” and “stuck”"
   ],
 ]);
 

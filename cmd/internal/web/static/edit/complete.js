@@ -79,7 +79,7 @@ export function completion({field, write, locate, signal}) {
         },
           h("code", null, one.name),
           one.about && h("span", { class: "soft" }, inOneLine(one.about).replaceAll("\x60", "")))),
-      found.length > listed && h("li", { class: "soft", role: "presentation" }, "Type on to see the others."));
+      found.length > listed && h("li", { class: "soft", role: "presentation" }, "Keep typing to narrow the list."));
     if (offer && chosen >= 0) field.setAttribute("aria-activedescendant", `suggestion-${chosen}`);
     else field.removeAttribute("aria-activedescendant");
     position();
@@ -105,8 +105,8 @@ export function completion({field, write, locate, signal}) {
       show(reference,
         explanation(root, offer?.found[chosen]?.entry ?? placeAt(field.value, field.selectionStart)?.entry ?? null));
     } catch (error) {
-      show(
-        reference, h("span", { class: "soft" }, `Keys cannot be completed. ${/** @type {Error} */ (error).message}`));
+      show(reference,
+        h("span", { class: "soft" }, `Autocompletion is unavailable. ${/** @type {Error} */ (error).message}`));
     }
   }
 

@@ -92,7 +92,8 @@ export function preview(o) {
     o.mark(new Map(warnings.flatMap((warning) => (warning.line ? [[warning.line, "odd"]] : []))));
     show(body, all.length === 0 && h("h2", null, "No definition found"),
       all.length > 1
-        && h("h2", null, `These are ${plural(all.length, all.some((change) => change.kind) ? "definition" : "job")}`),
+        && h(
+          "h2", null, `The text has ${plural(all.length, all.some((change) => change.kind) ? "definition" : "job")}`),
       warnings.length > 0 && h("ul", { class: "mistakes odd" }, warnings.map(row)),
       all.map((change) => one(change, all.length === 1, text)));
     if (all.length === 1 && all[0].next?.length) {
@@ -161,14 +162,17 @@ const byLine = (field, value) => (field === "dates" && Array.isArray(value) ? `$
  * @param {Change} change
  */
 function moves({ moves: listed = [], all_moves: all = 0 }) {
-  if (all === 0) return h("p", { class: "soft" }, "No due time moves within a year.");
+  if (all === 0) return h("p", { class: "soft" }, "No due time changes in the next year.");
   const at = (/** @type {string | undefined} */ due) => time(due, { seconds: false, none: "never" });
   return [
     h("h3", null, `Moves due times of ${plural(all, "job")}`),
     jobTable(["Job", "Was due", "Will be due"],
       listed.map(
         ({ job, before, after, past }) => [job, at(before),
-          [at(after), instant(past) && h("p", { class: "amber" }, at(past), " has passed, and does not run")]]),
+          [
+            at(after),
+            instant(past) && h("p", { class: "amber" }, at(past), " has passed, so the job does not run for it")
+          ]]),
       all)
   ];
 }
@@ -249,7 +253,7 @@ export function crowd(write) {
       show(node,
         h("span", null,
           h("b", null, `${plural(jobs || frequent, "other job starts", "other jobs start")} at ${at(answer.at)}`),
-          jobs > 0 && frequent > 0 && `, plus ${plural(frequent, "frequent one")}`,
+          jobs > 0 && frequent > 0 && `, plus ${plural(frequent, "frequent job")}`,
           quiet ? `; ${at(quiet.at)} is ${quiet.jobs + quiet.frequent < many ? "quiet" : "quieter"}.` : "."),
         quiet
           && h("button",

@@ -21,9 +21,9 @@ export const templates = /** @type {Record<string, [name: string, text: string]>
   set -e
   echo "$GREETING from $(hostname)"
 env: {GREETING: hello}  # a value may be "secret://NAME"
-retries: 1              # further attempts after one that failed
-timeout: 30m            # of one attempt
-overlap: skip           # while it still runs: allow, skip, queue, replace
+retries: 1              # extra attempts after a failure
+timeout: 30m            # for each attempt
+overlap: skip           # if the job still runs: allow, skip, queue, replace
 `
   ],
   http: [
@@ -33,8 +33,8 @@ overlap: skip           # while it still runs: allow, skip, queue, replace
   headers: {Content-Type: application/json}
   body: '{"hello": "world"}'
   timeout: 30s
-  expectCode: 200-299   # answers that are a success
-retries: 2              # further attempts after one that failed
+  expectCode: 200-299   # status codes that count as success
+retries: 2              # extra attempts after a failure
 `
   ],
   container: [
@@ -44,7 +44,7 @@ retries: 2              # further attempts after one that failed
   env: {LOG_LEVEL: info}  # a value may be "secret://NAME"
   volumes: [/srv/reports:/out]
   mem_limit: 512MB
-timeout: 30m            # of one attempt, including the pull
+timeout: 30m            # for each attempt, including the image pull
 `
   ],
   pod: [
@@ -55,15 +55,15 @@ timeout: 30m            # of one attempt, including the pull
   mem_limit: 512MB
   pod:                  # any pod template
     spec: {serviceAccountName: default}
-timeout: 30m            # of one attempt, including the pull
+timeout: 30m            # for each attempt, including the image pull
 `
   ],
   after: [
     "After another job", `name: my-job
-needs:                  # it runs after all of these
+needs:                  # run after all of these jobs
 - job: JOB
   on: success           # or failure, lost, always
-join: all               # any: after the first of them
+join: all               # any: run after the first of them
 owner: ""
 command: echo "$ORRERY_PARENT_JOB is done"
 `
@@ -78,40 +78,40 @@ command: df -h /
     "On working days", `${head}days:
   except: ["SAT,SUN", 12-25]  # weekdays, dates, or names of calendars
   instead: next         # or previous, skip
-for_date: same          # previous: it runs for the day before
+for_date: same          # previous: ORRERY_DATE is the day before
 command: echo "running for $ORRERY_DATE"
 `
   ],
   waits: [
-    "Once others are done", `${head}wait_for:               # it starts once these have succeeded for the same date
+    "Once others are done", `${head}wait_for:               # start once these jobs have succeeded for the same date
 - job: JOB
-start_deadline: 3h      # it waits no longer
-finish_by: "07:00"      # notifies as soon as this cannot hold
+start_deadline: 3h      # skip the execution after waiting this long
+finish_by: "07:00"      # notify as soon as the job cannot finish by then
 command: echo "running for $ORRERY_DATE"
 `
   ],
   params: [
     "With parameters", `name: my-job
-params:                 # commands find them as variables
-  customer: {type: number, about: "without a default, it is required"}
+params:                 # passed to the command as environment variables
+  customer: {type: number, about: "required, as it has no default"}
   format: {choices: [pdf, xml], default: pdf}
 command: echo "a report for $customer as $format"
 `
   ],
   items: [
     "For each item", `${head}each: {customer: [acme, globex]}  # or {customer: {from: JOB.RESULT}}
-parallel: 8             # at a time
-stop_after: 3           # failures
+parallel: 8             # items that run at the same time
+stop_after: 3           # start no more items after 3 failures
 command: echo "billing $customer"
 `
   ],
   roll: [
-    "An approved roll", `name: my-job
+    "A roll with approval", `name: my-job
 params: {release: {}}
 approval: true          # or {role: write, second_person: true, within: 8h}
 targets: all
 parallel: [1, 25%]      # one member first, then a quarter at a time
-stop_after: 10%         # of the members have failed
+stop_after: 10%         # stop when 10% of the members have failed
 command: echo "installing $release"
 `
   ],
@@ -120,7 +120,7 @@ command: echo "installing $release"
 triggers:               # or call, kafka, nats, rabbitmq
 - file: /srv/in/*.csv
 params: {path: {}}
-pause_after: 3          # failures in a row
+pause_after: 3          # pause the job after 3 failures in a row
 command: |
   echo "rows=$(wc -l < "$path")" >> "$ORRERY_RESULTS"
 `
@@ -128,7 +128,7 @@ command: |
   webhook: [
     "By webhook", `name: my-job
 triggers:               # callers POST to /v1/jobs/NAME/run
-- call: "secret://my-key"  # their key: create it under Access, Secrets
+- call: "secret://my-key"  # the callers' key: create it under Access, Secrets
 params:                 # taken from the JSON body of the call
   commit: {from: head_commit.id}
 command: echo "deploying $commit"
@@ -136,8 +136,8 @@ command: echo "deploying $commit"
   ],
   elsewhere: [
     "A job elsewhere", `${head}executor: elsewhere     # another machine runs it, and reports by pings
-start_deadline: 15m     # without a ping by then, it is missed
-deadline: 6h            # without an end by then, it has failed
+start_deadline: 15m     # missed if no ping arrives within this time
+deadline: 6h            # failed if it has not ended within this time
 `
   ],
   scope: [
@@ -145,7 +145,7 @@ deadline: 6h            # without an end by then, it has failed
 description: ""
 run_as: [my-team]       # system users of its jobs; members list them in run-as
 members: {}             # tags of the members that run its jobs
-quotas: {}              # at most so many jobs, executions, bookings, tokens
+quotas: {}              # limits on jobs, executions, bookings, tokens
 admin: []               # groups or email addresses of people who log in
 write: []
 run: []
@@ -153,7 +153,7 @@ read: []                # "*" is everyone
 `
   ],
   resource: [
-    "A resource", `resource: db1           # jobs ask for it with uses: {db1: 1}
+    "A resource", `resource: db1           # jobs request it with uses: {db1: 1}
 capacity: 1             # 1 is a lock; 0 stops all jobs that use it
 `
   ],
@@ -170,7 +170,7 @@ dates:                  # a date or a range, then its name
 from: ${addDays(today, 1)}T22:00:00Z
 until: ${addDays(today, 2)}T02:00:00Z
 jobs: ["*"]             # names or patterns; or scope: shop
-missed: once            # due times in the pause: skip, run once, or all
+missed: once            # due times missed in the pause: skip, once or all
 holds: all              # due: chains and waiting executions continue
 `
   ],

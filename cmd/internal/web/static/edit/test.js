@@ -38,7 +38,7 @@ export function testRun(o) {
 
   /** @param {string} text the current text */
   const annotate = (text) => show(note, where && `On ${where}. `,
-    text === tested ? "Nothing was saved." : h("b", null, "The text has changed since."));
+    text === tested ? "Nothing was saved." : h("b", null, "The definition has changed since this test."));
 
   /** @param {string} text */
   async function start(text) {
@@ -48,7 +48,8 @@ export function testRun(o) {
       : await ask("Start a test run?",
           [
             h("p", null, "This really runs the job as it is written here, once, on one member."),
-            h("p", null, "It is not saved, no job runs after it, and nobody is notified."), hasParams && params.node
+            h("p", null, "The job is not saved, no dependent job runs, and nobody is notified."),
+            hasParams && params.node
           ],
           { does: "Start", act: async () => (hasParams ? params.values() : {}) });
     if (!values || o.signal.aborted) return;
@@ -93,7 +94,7 @@ export function testRun(o) {
         if (!where) outcome = badge("failed", "not started");
         if (error.status === 400) o.mistakes(error, text);
         place.append(h("p", { class: "trouble", role: "alert" },
-          error.status === 400 ? "There are mistakes in the text." : error.message));
+          error.status === 400 ? "The definition has mistakes." : error.message));
       }
     }
     if (mine !== running) return;

@@ -32,7 +32,8 @@ export async function questionOf(x, approval, signal) {
   /** @type {Version[]} */
   const versions = await get(jobPath(x.job_name, "/versions"), null, signal);
   const version = versions.find((one) => one.version === x.job_version);
-  if (!version) throw new Error(`Version ${x.job_version} of ${x.job_name}, which this would run, is no longer kept.`);
+  if (!version)
+    throw new Error(`Version ${x.job_version} of ${x.job_name}, which this execution needs, is no longer kept.`);
   version.job.executor_config = approval.executor_config ?? version.job.executor_config;
   return { x, approval, version, rows: await get(`v1/executions/${x.group}/items`, null, signal) };
 }
@@ -61,7 +62,8 @@ export function questionView(refresh) {
       h("div", { class: "body" }, version.job.description && h("p", null, linked(version.job.description)),
         command(version.job), facts(question),
         changed
-          && h("div", { class: "renewed", role: "alert" }, h("b", null, "This has changed since you opened the page."),
+          && h("div", { class: "renewed", role: "alert" },
+            h("b", null, "This request has changed since you opened the page."),
             changes(fields(comparable(read), comparable(question))),
             h("button", { onclick: accept }, "I have read the change")),
         noApproval && h("p", { class: "amber", role: "note" }, noApproval),
@@ -139,8 +141,8 @@ function facts({ x, approval, version, rows }) {
         version.by && version.by !== "anonymous" && ` by ${version.by}`
       ]
     ],
-    ["Asked again", approval.asked_again && [time(approval.asked_at, { ago: true }), ", after a change"]],
-    ["Time limit", [time(approval.until, { seconds: false }), ", ", time(approval.until, { ago: true })]],
+    ["Requested again", approval.asked_again && [time(approval.asked_at, { ago: true }), ", after a change"]],
+    ["Approve by", [time(approval.until, { seconds: false }), ", ", time(approval.until, { ago: true })]],
   ];
   return h("dl", { class: "facts" },
     all.filter(([, what]) => what).map(([name, what]) => [h("dt", null, name), h("dd", null, what)]));
@@ -154,12 +156,14 @@ function facts({ x, approval, version, rows }) {
  */
 async function answer({ x, approval }, does, refresh) {
   const note = h("input", { autocomplete: "off" });
-  const effect = does === "Approve" ? "It starts unless something else holds it." : "It ends without running.";
+  const effect = does === "Approve"
+    ? "The execution starts, unless it has to wait for something else."
+    : "The execution ends without running.";
   const path = `v1/executions/${x.group}/${does.toLowerCase()}`;
   const done = await ask(`${does} execution ${x.group} of ${x.job_name}?`,
     [
       h("div", null, valuesOf(x)),
-      h("p", null, `${effect} The audit log names you.`),
+      h("p", null, `${effect} The audit log records your name.`),
       h("div", { class: "params" }, labelled("Note", note)),
     ],
     {

@@ -126,7 +126,7 @@ function bars(x, now) {
   attempts.forEach((attempt, i) => {
     const begun = ms(attempt.assigned_at);
     const ended = ms(attempt.ended_at) || now;
-    add(at, begun, i ? "backoff" : "queued", i ? "Waited to retry for" : "Waited for its turn or a member for");
+    add(at, begun, i ? "backoff" : "queued", i ? "Waited to retry for" : "Waited in the queue or for a member for");
     const state = x.state === "cancelled" && i === attempts.length - 1 ? "cancelled" : attempt.state;
     const reason = attempt.reason ? ` (${attempt.reason.replaceAll("_", " ")})` : "";
     const code = attempt.exit_code ? ` with exit code ${attempt.exit_code}` : reason;

@@ -14,11 +14,11 @@ import {itemState} from "./standing.js";
 
 /** standings explain the reasons that only items have. */
 const standings = /** @type {Record<string, string>} */ ({
-  awaited: "it follows once it has succeeded in the job before this one",
-  away: "it was absent when the roll started",
-  left: "this repair has left it out",
-  let_go: "a person has skipped it",
-  stop_after: "failures had stopped the execution",
+  awaited: "it runs here once it has succeeded in the previous job",
+  away: "the member was away when the roll started",
+  left: "this repair did not include it",
+  let_go: "a user skipped it",
+  stop_after: "the execution had reached its stop_after limit",
 });
 
 /**
@@ -69,17 +69,19 @@ async function cancel(x) {
 function retry(x, whole) {
   const changed = whole.values?.length ? valueLines("Parameters to change") : undefined;
   return ask(`Retry ${nameOf(x)}?`,
-    [h("p", null, "Only this one runs, with the same parameters and date, and today’s definition."), changed?.node],
+    [
+      h("p", null, "Nothing else is retried. The retry uses the same parameters and date, and the current definition."),
+      changed?.node
+    ],
     { does: "Retry", act: async () => repair(x.job_name, `${x.id}/items:retry`, { values: changed?.values() }) });
 }
 
 /** @param {Execution} x */
 function markDone(x) {
-  const results = valueLines("Results to hand on");
+  const results = valueLines("Results for dependent jobs");
   return ask(`Mark ${nameOf(x)} as done?`,
     [
-      h("p", null,
-        "It counts as a success without running, and continues in the next job. The others stay as they are."),
+      h("p", null, "It counts as a success without running, and is passed to the next job. Nothing else is changed."),
       results.node,
     ],
     { does: "Mark as done", act: async () => repair(x.job_name, `${x.id}/items:done`, { values: results.values() }) });
@@ -87,5 +89,5 @@ function markDone(x) {
 
 /** @param {Execution} x */
 const skip = (x) => ask(`Skip ${nameOf(x)}?`,
-  h("p", null, "The execution can succeed without it, and later jobs leave it out. The others stay as they are."),
+  h("p", null, "The execution can succeed without it, and dependent jobs leave it out. Nothing else is changed."),
   { does: "Skip", act: () => repair(x.job_name, `${x.id}/items:done`, { skip: true }) });

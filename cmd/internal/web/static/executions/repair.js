@@ -43,14 +43,14 @@ export async function repair(job, path, body, stay) {
  */
 function retried(parts, left) {
   const { progress: p, lacking } = parts[0];
-  if (left === 0 && lacking) return `Unless a job after it needs a retry, it runs only on ${lacking.join(", ")}`;
+  if (left === 0 && lacking) return `Unless a dependent job needs a retry, the job runs only on ${lacking.join(", ")}`;
   if (left === 0 && p?.away) {
-    return `Unless a job after it needs a retry, it runs on the ${plural(p.away, "absent member")}`;
+    return `Unless a dependent job needs a retry, the job runs on the ${plural(p.away, "absent member")}`;
   }
-  if (left === 0) return "The jobs after it that did not succeed run again";
+  if (left === 0) return "The dependent jobs that did not succeed run again";
   if (p && unfinished(p) > 0) return `Only the ${plural(unfinished(p), p.of)} that did not succeed will run again`;
-  if (p?.awaited) return "Only items that have since succeeded in the job before it will run";
-  return parts.length > 1 ? `It runs again on ${left} of ${parts.length} members` : "It runs again";
+  if (p?.awaited) return "Only items that have since succeeded in the previous job will run";
+  return parts.length > 1 ? `The job runs again on ${left} of ${parts.length} members` : "The job runs again";
 }
 
 /**
@@ -66,9 +66,9 @@ export function retry(parts, o = {}) {
     left > 0 && (Boolean(x.values?.length) || x.reason === "parameters") && valueLines("Parameters to change");
   return ask(`Retry execution ${x.group} of ${x.job_name}?`,
     [
-      h("p", null, `${retried(parts, left)}, with the same parameters and date, and today’s definition.`,
-        (left > 0 || !(x.progress?.away || x.lacking)) && " Jobs that wait for a success then follow."),
-      awaited > 0 && h("p", null, `${plural(awaited, "awaited item")} will follow the repair of the job before it.`),
+      h("p", null, `${retried(parts, left)}, with the same parameters and date, and the current definition.`,
+        (left > 0 || !(x.progress?.away || x.lacking)) && " If it succeeds, the jobs that wait for it start."),
+      awaited > 0 && h("p", null, `${plural(awaited, "awaited item")} will run once the previous job is repaired.`),
       changed && changed.node
     ],
     {
@@ -85,7 +85,8 @@ export function redo(x) {
   const changed = x.values && valueLines("Parameters to change");
   return ask(`Redo execution ${x.group} of ${x.job_name}?`,
     [
-      h("p", null, "It runs again with the same date and its parents’ results. So do all jobs after it."), changed?.node
+      h("p", null, "The job runs again with the same date and its parents’ results. All jobs after it run again too."),
+      changed?.node
     ],
     { does: "Redo", act: async () => repair(x.job_name, `${x.group}/redo`, changed?.values()) });
 }
@@ -176,7 +177,7 @@ async function neverStarted(x) {
   const warning = [
     h("b", null, `${plural(never.length, x.progress.of)} never started, and will not run: `), names,
     never.length > named && ` and ${never.length - named} more`,
-    ". To run the rest, mark or skip only what is in the way, and then retry."
+    ". To run the rest, first skip the failures or mark them as done one by one, and then retry."
   ];
   return mistakes([warning], "odd");
 }
@@ -186,12 +187,15 @@ async function neverStarted(x) {
  * @param {Execution} x
  */
 export async function markDone(x) {
-  const results = valueLines("Results to hand on");
+  const results = valueLines("Results for dependent jobs");
   return ask(`Mark execution ${x.group} of ${x.job_name} as done?`,
     [
-      h("p", null, "It counts as a success without running, and the jobs after it start. The history names you."),
+      h("p", null,
+        "The execution counts as a success without running, and dependent jobs start. " +
+          "The history records your name."),
       x.approval && x.approval.state !== "approved"
-        && mistakes(["Nobody has approved it. The audit log will say that you bypassed the approval."], "odd"),
+        && mistakes(
+          ["Nobody has approved this execution. The audit log will say that you bypassed the approval."], "odd"),
       await neverStarted(x),
       results.node,
     ],

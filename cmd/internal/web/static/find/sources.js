@@ -165,7 +165,7 @@ async function manual(q, signal) {
 async function bookings(search, notes, signal) {
   const { data, headers } = await request("GET", "v1/bookings", { query: { search, limit: requested }, signal });
   if (!headers.has("X-Total-Count")) {
-    notes.push("There are so many bookings that some are found only by their whole key.");
+    notes.push("There are too many bookings to search them all. Enter a whole key to find one.");
   }
   return /** @type {import("../../api").Booking[]} */ (data).map(({ job, key, state, execution }) => ({
     text: key,

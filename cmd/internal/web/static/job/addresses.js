@@ -24,7 +24,7 @@ function webhook(job) {
   const secrets = (job.triggers ?? []).flatMap(({ call }) => (call ? [call.replace("secret://", "")] : []));
   return secrets.length > 0 && line("Webhook URL", address(jobPath(job.name, "/run")), [
     "Callers POST to it, and sign with the secret ", secrets.map((name, i) => [i > 0 && " or ", h("code", null, name)]),
-    " or send that as a bearer token."
+    " or send the secret as a bearer token."
   ]);
 }
 
@@ -40,7 +40,8 @@ function ping(job) {
           "KEY is a token with the role ping: ",
           h("code", null, `orrery token create NAME --role ping --scope ${scopeOf(job) || "'*'"}`)
         ]),
-    line("Ping line", `curl -fsS --retry 5 "${url}/$?"`, "Put it right after the command, to report its exit code."),
+    line("Ping line", `curl -fsS --retry 5 "${url}/$?"`,
+      "Put this line right after the job’s command, to report the exit code."),
   ];
 }
 

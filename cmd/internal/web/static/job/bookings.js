@@ -19,7 +19,7 @@ import {startOnce} from "../start.js";
 const listed = 10;
 
 const again = (/** @type {string} */ who) =>
-  `${who} again with today’s definition. Missing values are read again from the body of the call or message.`;
+  `${who} again with the current definition. Missing parameters are read again from the webhook call or message.`;
 
 /**
  * bookings is hidden while none has failed or waits.
@@ -102,7 +102,7 @@ export function bookings(page, job) {
   /** @param {string} key */
   async function retry(key) {
     const changed = valueLines("Parameters to change");
-    await ask(`Retry the booking ${key}?`, [h("p", null, again("It runs")), changed.node],
+    await ask(`Retry the booking ${key}?`, [h("p", null, again("The booking runs")), changed.node],
       { does: "Retry", act: async () => startOnce(`${path(key)}/retry`, changed.values()) });
     await list.refresh();
   }
@@ -114,8 +114,8 @@ export function bookings(page, job) {
 
   /** @param {string} key */
   async function cancel(key) {
-    if (!(await confirm(
-          `Cancel the booking ${key}?`, "It will not run.", "Cancel the booking", { danger: true, stay: "Go back" }))) {
+    if (!(await confirm(`Cancel the booking ${key}?`, "The booking will not run.", "Cancel the booking",
+          { danger: true, stay: "Go back" }))) {
       return;
     }
     await request("DELETE", path(key));

@@ -38,7 +38,7 @@ export function chain(page, name) {
     load: (signal) => load(name, signal),
     tools: () => [!asList &&
         [
-          zoom("−", "Smaller", () => larger(1 / 1.25)), zoom("+", "Larger", () => larger(1.25)),
+          zoom("−", "Zoom out", () => larger(1 / 1.25)), zoom("+", "Zoom in", () => larger(1.25)),
           zoom("Fit", "Fit into the page", () => 0)
         ],
       h("button", {
@@ -160,7 +160,8 @@ function forecast({ job, by, expected, late, culprit, path = [], unknown = [] })
         [" It is held up by ", h("a", { href: jobAddress(culprit) }, culprit), "."]),
     path.length > 1 && h("p", { class: "soft" }, `Critical path: ${path.join(" → ")}`),
     unknown.length > 0
-      && h("p", { class: "soft" }, `These count as 0 s until they have succeeded five times: ${unknown.join(", ")}`));
+      && h("p", { class: "soft" },
+        `The forecast assumes 0 s for jobs with fewer than five successes: ${unknown.join(", ")}`));
 }
 
 /**

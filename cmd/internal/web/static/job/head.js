@@ -114,8 +114,9 @@ export function head(summary, refresh) {
 }
 
 /** @param {NonNullable<Job["approval"]>} rule */
-const describeApproval = ({ role, second_person: second, within }) => [`approved by a ${second ? "second " : ""}person`,
-  role && ` with the role ${role}`, within && ` within ${shortDuration(within)}`];
+const describeApproval =
+  ({ role, second_person: second, within }) => [`needs approval by a ${second ? "second " : ""}person`,
+    role && ` with the role ${role}`, within && ` within ${shortDuration(within)}`];
 
 /**
  * lastOutput shows the end of a failed run's output, with a link to the full log.
@@ -162,7 +163,7 @@ function sentence({ job, runs, isCut, last, failing, attention }) {
     "Running for ", lasting(open.started_at), open.node_name && ` on ${open.node_name}`,
     open.progress && `: ${open.progress.text}`, ". ", how && [how, "."]
   ];
-  const none = job.success_count || job.error_count || isCut ? "No recent execution is kept" : "Never ran";
+  const none = job.success_count || job.error_count || isCut ? "The history has no recent execution" : "Never ran";
   return [
     trouble && h("span", { class: "bad" }, `It ${predicate(trouble)}. `),
     running ?? [how ?? none, ahead(job, Boolean(latest && isBad(latest))), "."],
@@ -209,8 +210,8 @@ async function remove(job) {
         h("h2", null, `${name} cannot be deleted yet`),
         h("p", null,
           dependents.length === 1
-            ? "Another job runs after it. Change or delete that first:"
-            : "Other jobs run after it. Change or delete them first:"),
+            ? "Another job depends on it. Change or delete that job first:"
+            : "Other jobs depend on it. Change or delete those jobs first:"),
         h("ul", { class: "rows" }, dependents.map((other) => h("li", null, jobLink(other, () => close())))),
         h("footer", null, h("button", { type: "button", onclick: () => close(), autofocus: true }, "Close"))
       ];
@@ -232,8 +233,8 @@ async function remove(job) {
     },
       h("h2", null, `Delete ${name}?`),
       h("p", null,
-        "All its versions are deleted too. Running attempts continue; waiting executions, items, retries and " +
-          "held bookings are cancelled. To keep the job, disable it instead."),
+        "Its history and all its versions are deleted too. Running attempts continue; " +
+          "waiting executions, items, retries and held bookings are cancelled. To keep the job, disable it instead."),
       h("label", null, h("span", null, "Type ", h("code", null, name), " to confirm"), field),
       h("footer", null, h("button", { type: "button", onclick: () => close() }, "Cancel"), does));
   });

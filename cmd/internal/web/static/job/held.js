@@ -21,16 +21,16 @@ const decisions = [
     verb: "release",
     label: "Release",
     done: "released",
-    one: "If it has run before the restore, it runs a second time.",
-    all: "They may run a second time: any of them may have run before the restore. First discard those that have.",
+    one: "If this booking already ran before the restore, it will run a second time.",
+    all: "Any booking that already ran before the restore will run a second time. Discard those bookings first.",
     danger: false
   },
   {
     verb: "discard",
     label: "Discard",
     done: "discarded",
-    one: "It will not run, even if it has never run. This cannot be undone.",
-    all: "None of them will run, not even those that have never run. This cannot be undone.",
+    one: "The booking will not run, even if it never ran before the restore. This cannot be undone.",
+    all: "None of the bookings will run, even if they never ran before the restore. This cannot be undone.",
     danger: true
   },
 ];

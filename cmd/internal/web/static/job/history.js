@@ -117,7 +117,7 @@ export function history(page, job) {
                       onclick: () => page.setQuery(Object.fromEntries(filtering.map((name) => [name, null])))
                     },
                       "Show all"))
-                : empty(since || warned[0].length ? "No execution is kept." : "It has never run."))
+                : empty(since || warned[0].length ? "No execution is left in the history." : "This job has never run."))
           : h("ul", { class: "rows history", onpointerleave: () => fresh > 0 && list.redraw() },
               spans(shown).map(
                 (part) => (part.length > 1 || part[0].state === "skipped"
@@ -147,7 +147,8 @@ export function history(page, job) {
   const bar = h("div", { class: "bar history-filter" });
   const drawBar = () => {
     bar.replaceChildren(
-      text("search", "Find an execution", "Find", "By a value, an item, the key of its booking, or who started it"),
+      text("search", "Find an execution", "Find",
+        "Search by parameter value, item, booking key, or who started the execution"),
       ...filters.map(([name, choices]) => select(name, choices)), text("member", "Member", "Any member"),
       h("a", { href: `#/executions?job=${encodeURIComponent(job)}` }, "More filters and CSV"));
   };
@@ -220,7 +221,7 @@ function row(x, job, items) {
     h("a", { href: executionAddress(job, x.id) }, time(began ? x.started_at : x.created_at)),
     h("span", null, badge(x.state)), h("span", { class: "why" }, why, why && " · ", origin(x), chosenValues(x), items),
     h("span", { class: "soft member" }, x.node_name, x.attempt > 1 && `, attempt ${x.attempt}`),
-    h("span", { class: "soft cost", title: "CPU time, and the largest process" }, x.cost && costText(x.cost)),
+    h("span", { class: "soft cost", title: "CPU time, and memory of the largest process" }, x.cost && costText(x.cost)),
     h("span", { class: "end" }, began && (open ? lasting(x.started_at) : span(took(x)))));
 }
 

@@ -111,12 +111,12 @@ async function backfill(job) {
     { dry_run: dry });
   ask(`Backfill ${job.name}`,
     [
-      h("p", null, "Runs the due times of past dates, with today’s definition. Scheduled executions go first."),
+      h("p", null, "Runs the job for past dates, with the current definition. Scheduled executions have priority."),
       h("div", { class: "bar" }, labelled("First date", from), labelled("Last date", to),
-        labelled("At once", parallel)),
+        labelled("In parallel", parallel)),
       params.node,
       h("fieldset", { "aria-label": "Options" }, choice(latestFirst, "Latest first"),
-        others.map((box) => choice(box, `Also ${box.name}, and wait for it`))),
+        others.map((box) => choice(box, `Also backfill ${box.name}, and wait for it`))),
     ],
     {
       does: "Backfill",

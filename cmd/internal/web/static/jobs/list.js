@@ -203,8 +203,9 @@ function about(job) {
   const scope = !team() && scopeOf(job);
   const where = Object.entries(job.tags ?? {}).map((tag) => tag.join("=")).join(", ");
   return (scope || called || where || labels.length > 0)
-    && h("div", { class: "labels" }, scope && h("b", { title: "Its scope" }, scope), called && h("span", null, called),
-      where && h("span", { title: "The tags of its members" }, `on ${where}`),
+    && h("div", { class: "labels" }, scope && h("b", { title: "The job’s scope" }, scope),
+      called && h("span", null, called),
+      where && h("span", { title: "Runs on members with these tags" }, `on ${where}`),
       labels.map(([name, value]) => h("a", {
         href: `#/jobs?${new URLSearchParams({ [`labels[${name}]`]: value })}`,
         title: `All jobs with ${name}=${value}`

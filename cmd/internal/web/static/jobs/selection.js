@@ -94,7 +94,7 @@ const labels = /** @type {Record<Action, [string, string, string]>} */ ({
   run: ["Run", "started", "The jobs start now, even if disabled. Their schedules do not change."],
   retry: [
     "Retry", "retried",
-    "The failed executions that hold them up run again, with the same parameters and dates. " +
+    "The failed executions that block these jobs run again, with the same parameters and dates. " +
       "Their chains then continue."
   ],
   enable: ["Enable", "enabled", "Their schedules apply again from the next due time."],

@@ -32,9 +32,9 @@ export function trend({failures = [], last_hour: hour}, calm) {
   return [
     h("div", null, h("h2", { class: kind }, words),
       h("p", { class: "soft" }, h("span", null, `${plural(now, "failure")} in the last 10 minutes,`), " ",
-        h("span", null, `${before ? digits(before) : "none"} in the 10 before.`)),
+        h("span", null, `${before ? digits(before) : "none"} in the 10 minutes before.`)),
       hour.cut && h("p", { class: "soft" }, "Counts from before the leader’s restart may be too low.")),
-    h("div", { class: calm ? "periods calm" : "periods", role: "group", "aria-label": "Failures by ten minutes" },
+    h("div", { class: calm ? "periods calm" : "periods", role: "group", "aria-label": "Failures per 10 minutes" },
       failures.map(({ from, to, count }) => {
         const [begins, ends] = [from, to].map((at) => clock(new Date(at), zone.of(), false));
         const caption = `${plural(count, "failure")} from ${begins} to ${ends}`;

@@ -51,7 +51,7 @@ export async function readPart(of, range, signal) {
     cache: "no-store"
   }).catch((error) => {
     if (signal.aborted) throw error;
-    throw new Problem("This member does not respond. It or the network may be down.", "unreachable", 0);
+    throw new Problem("This member does not respond. The member or the network may be down.", "unreachable", 0);
   });
   const text = await response.text();
   if (response.status === 401) denied.call();

@@ -254,7 +254,7 @@ export function open(page) {
         && h("button", {
              type: "button",
              onclick: () => page.setQuery({ job: null }, { push: true }),
-             "aria-label": `Not only ${job}`
+             "aria-label": `Remove filter ${job}`
            },
           h("span", { class: "soft" }, "only"), job, h("span", { "aria-hidden": "true" }, "×")));
   }

@@ -88,8 +88,8 @@ export async function open(page) {
     show(body,
       h("p", null,
         "All jobs, their history and the settings in one file. " +
-          "Passwords in job definitions are readable in it; those set with ",
-        h("code", null, "orrery secret"), " are not."),
+          "The file shows passwords that are written in job definitions. Secrets set with ",
+        h("code", null, "orrery secret"), " stay encrypted."),
       action({
         label: "Download",
         role: "admin",
@@ -154,7 +154,7 @@ function drawHead(node, { members, peers }) {
   const here = members.filter((m) => m.statusText !== "left").length;
   show(node, h("h1", { class: kind }, text),
     h("p", { class: "soft" }, plural(here, "member"),
-      cluster.overview?.leader ? `, ${cluster.overview.leader} leads. ` : ". ", more),
+      cluster.overview?.leader ? `. The leader is ${cluster.overview.leader}. ` : ". ", more),
     apart.length > 1
       && h("p", { class: "apart" }, h("b", null, `${apart.length} versions are running. `),
         apart.map(([version, names], i) => [i > 0 && ", ", h("b", null, version),
@@ -236,7 +236,7 @@ const words = /** @type {Record<string, string>} */ ({
   set_archive: "set the archive",
   take_over_archive: "took over the archive",
   note_rollback: "noted a rollback:",
-  read_archive: "read the archive that a restore could not",
+  read_archive: "read the archive that was unreadable during a restore",
   flush_archive: "began to flush the archive",
   flush_archive_failed: "failed to flush the archive:",
   delete_archive: "turned off the archive",
@@ -266,11 +266,11 @@ const words = /** @type {Record<string, string>} */ ({
   undrain_member: "undrained",
   remove_member: "removed the member",
   admit_worker: "admitted the remote worker",
-  forget_worker: "forgot the remote worker",
-  resign_worker: "took back the key of",
-  expect_absence: "expects absences of",
+  forget_worker: "removed the absent remote worker",
+  resign_worker: "released the remote worker",
+  expect_absence: "set the expected absence of",
   copied_key: "saw two machines use the key of",
-  close_link: "closed the link of",
+  close_link: "disconnected the remote worker",
   remove_server: "removed the raft server",
   log_in: "logged in",
   end_login: "ended a login of",
@@ -315,7 +315,7 @@ export function audit(page, who) {
            type: "button",
            class: "small",
            onclick: () => page.setQuery({ who: null }, { push: true }),
-           "aria-label": `Not only ${who()}`
+           "aria-label": `Remove filter ${who()}`
          },
         h("span", { class: "soft" }, "only"), who(), h("span", { "aria-hidden": "true" }, "×")),
     view: (answer) => {

@@ -180,7 +180,7 @@ function form(page, subject, began) {
       if (error.status === 412) throw new Error(`A ${kind} named ${name} already exists. Choose another name.`);
       if (error.status !== 400) throw error;
       result.refuse(error, text);
-      throw new Error("Not saved: there are mistakes in the text.");
+      throw new Error("Not saved: the definition has mistakes.");
     }
     if (isList(text) || !name) return leave("Saved.", { kind, name: "" });
     leave(
@@ -195,7 +195,7 @@ function form(page, subject, began) {
     if (!(await confirm(`Delete ${subject.name}?`,
           [
             "All its versions are deleted too.",
-            subject.kind === "pause" && " To choose what becomes of missed due times, resume it first."
+            subject.kind === "pause" && " To choose what happens to missed due times, first end the pause with Resume."
           ],
           "Delete", { danger: true }))) {
       return;
@@ -259,7 +259,7 @@ function form(page, subject, began) {
       return test.start(field.text());
     }
   });
-  testing.title ||= "Run this text once, without saving it (Ctrl Enter)";
+  testing.title ||= "Run this job once, without saving it (Ctrl Enter)";
   document.addEventListener("keydown", (event) => {
     const button = event.key === "s" ? saving : event.key === "Enter" && isJob ? testing : null;
     if (!(event.ctrlKey || event.metaKey) || !button) return;
@@ -269,7 +269,7 @@ function form(page, subject, began) {
 
   if (kept) {
     show(notes,
-      h("p", { class: "banner" }, "These are unsaved changes from before. ",
+      h("p", { class: "banner" }, "Your earlier unsaved changes were restored. ",
         h("button", {
           class: "small",
           onclick: () => {
@@ -376,7 +376,7 @@ async function askWhichVersion({ kind, name }, began, theirs, mine) {
         h("section", null, h("h3", null, who === "Somebody" ? "Other changes" : who),
           difference(began.text, theirs.text)),
         h("section", null, h("h3", null, "You"),
-          began.text.trimEnd() === mine.trimEnd() ? h("p", { class: "soft" }, "Nothing.")
+          began.text.trimEnd() === mine.trimEnd() ? h("p", { class: "soft" }, "No changes.")
                                                   : difference(began.text, mine))),
       h("footer", null, h("button", { type: "button", onclick: () => close("theirs") }, "Discard mine"),
         h("button", { type: "button", onclick: () => close("mine") }, "Overwrite with mine"),

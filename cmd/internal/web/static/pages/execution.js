@@ -51,15 +51,15 @@ const podsEvery = 5;
 
 /** causes has a label for each cause, and for each kind of trigger. */
 const causes = /** @type {Record<string, string>} */ ({
-  scheduled: "Its schedule",
-  catch_up: "Its schedule, caught up",
+  scheduled: "Scheduled",
+  catch_up: "Catch-up of a missed due time",
   manual: "Run by hand",
   chain: "Another job has ended",
   backfill: "A backfill",
-  boot: "Its member has started",
+  boot: "Start of the member",
   booking: "A booking",
   repair: "A repair",
-  ping: "A ping, while it was not due",
+  ping: "A ping while the job was not due",
   webhook: "A webhook",
   file: "A file",
   message: "A message",

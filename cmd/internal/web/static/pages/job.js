@@ -98,7 +98,7 @@ export function open(page) {
       return [
         next.length
           ? dueTimes(next, zoneOf(job))
-          : empty(job.disabled ? "The job is disabled." : "It has no due time ahead."),
+          : empty(job.disabled ? "The job is disabled." : "The job has no future due time."),
         dueActions(job, next.length > 0)
       ];
     },

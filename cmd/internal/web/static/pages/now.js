@@ -35,7 +35,7 @@ export function open(page) {
     } else {
       show(verdict,
         h("h1", { class: "soft", "aria-busy": error ? null : "true" }, error ? unknownSince() : "Checking…"),
-        overview && h("p", { class: "soft" }, "Below is what was known then."));
+        overview && h("p", { class: "soft" }, "This page shows the last known state."));
     }
     show(course, overview && trend(overview, calm));
     course.hidden = !course.firstChild;
@@ -125,9 +125,9 @@ function drawVerdict(node, o) {
     || open.some((f) => /^(member|worker|leader|behind|schedule-paused)/.test(f.id));
   const alarm = stopsWork ? "bad" : "amber";
   show(node, h("h1", { class: entries ? alarm : "good" }, text),
-    h("p", { class: "soft" }, o.leader ? [o.leader, " has led since ", time(o.since), ". "] : null,
+    h("p", { class: "soft" }, o.leader ? [o.leader, " has been the leader since ", time(o.since), ". "] : null,
       plural(o.members, "member"), ", ", plural(o.servers, "server"),
-      o.no_spare && o.servers > 1 ? "; if one more server fails, there can be no leader" : "", "."),
+      o.no_spare && o.servers > 1 ? "; if one more server fails, scheduling stops" : "", "."),
     o.jobs === 0 && !o.jobs_unknown
       && h("p", null, "There are no jobs yet. ", h("a", { href: "#/jobs" }, "Get started")),
     problemList(o));

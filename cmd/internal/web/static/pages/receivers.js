@@ -38,7 +38,7 @@ const admin = /** @type {const} */ ({ role: "admin", scope: "*" });
 export async function open(page) {
   await identified;
   page.title("Notifications");
-  if (!may("admin")) return { node: empty("Receivers are shown to admins.") };
+  if (!may("admin")) return { node: empty("Only admins can see the receivers.") };
 
   /** @type {Map<string, import("../../api").ReceiverTest>} the latest test of each receiver */
   const tests = new Map();
@@ -109,7 +109,7 @@ function form(former) {
     h("select", { onchange: draw }, Object.entries(services).map(([value, [title]]) => h("option", { value }, title)));
   const address = h("div", { class: "access-form" });
   const incidents = h("input", { type: "checkbox", checked: former ? Boolean(former.incidents) : true });
-  const option = choice(incidents, "Send incidents: one message for each problem, and one for its end");
+  const option = choice(incidents, "Send incidents: one message when a problem begins, and one when it ends");
   function draw() {
     const [, urlLabel, keyLabel] = services[service.value];
     key.value = "";
@@ -121,8 +121,8 @@ function form(former) {
   draw();
   const fields = h("div", { class: "access-form" }, !former && [labelled("Name", name), labelled("Service", service)],
     address,
-    h("p", { class: "soft" }, "Stored encrypted, and never shown again.", former && " Nothing old is kept.",
-      former?.error && aboutIncidents(former)));
+    h("p", { class: "soft" }, "Stored encrypted, and never shown again.",
+      former && " Saving replaces all former values.", former?.error && aboutIncidents(former)));
   return ask(former ? `Edit ${former.name}` : "New receiver", fields, {
     does: "Save",
     async act() {
@@ -146,14 +146,14 @@ function form(former) {
 function aboutIncidents({ incidents, error }) {
   if (!incidents) return "";
   return error
-    ? " Its present address fails, so close the incidents there by hand."
+    ? " The current address fails, so close its open incidents by hand."
     : " Its open incidents will be closed.";
 }
 
 /** @param {Receiver} receiver */
 async function remove(receiver) {
   const { name } = receiver;
-  const effect = `It gets no further news.${aboutIncidents(receiver)}`;
+  const effect = `The receiver gets no more notifications.${aboutIncidents(receiver)}`;
   if (!(await confirm(`Delete ${name}?`, effect, "Delete", { danger: true }))) return;
   await request("DELETE", pathOf("receiver", name));
   toast(`${name} deleted.`);

@@ -51,7 +51,7 @@ export async function open(page) {
     wish.mark(new Map());
     progress.removeAttribute("value");
     under.hidden = false;
-    show(status, "Waiting for its turn…");
+    show(status, "Waiting to start…");
     cancel.focus();
     try {
       const answers = /** @type {Rehearsal[]} */ ([]);
@@ -70,7 +70,7 @@ export async function open(page) {
       const [answer] = answers;
       if (!answer) throw new Problem("The rehearsal ended early: the member may have been stopped.", "unreachable", 0);
       last = { asked: JSON.stringify(order), answer };
-      show(trouble, order.text && !answer.before && h("p", { class: "soft" }, "The text changes no job."));
+      show(trouble, order.text && !answer.before && h("p", { class: "soft" }, "These definitions change no job."));
       draw(answer);
       results.querySelector(".found")?.scrollIntoView({ block: "nearest" });
     } catch (error) {

@@ -16,11 +16,12 @@ export const open = (page) => section(page, {
   tab: "scopes",
   path: "v1/scopes",
   followsRuns: true,
-  about: () => ["A scope says who may see and change its jobs, and where they run. Each role includes those below it.",
-    !me.tokens
-      && " To define one, first add an admin’s token to the members’ configuration: with scopes, " +
-        "every request needs a token."],
-  none: "No scope is defined. Until one is, a job’s scope is only a label.",
+  about:
+    () => ["A scope defines who may see and change its jobs, and where they run. Each role includes the lower roles.",
+      !me.tokens
+        && " To define a scope, first add an admin’s token to the members’ configuration: with scopes, " +
+          "every request needs a token."],
+  none: "There are no scopes. Until you define one, a job’s scope is only a label.",
   create: () => me.tokens && may("admin", "*") && h("a", {class: "button", href: newAddress("scope")}, "New scope"),
   view: (/** @type {NamedView[]} */ all) => h("div", {class: "teams"}, all.map(card)),
 });
@@ -49,7 +50,7 @@ function card({ name, definition, text, quotas, by, written_at: written }) {
         roles.map((role) => fact(role,
                     words(definition[role]?.map((who) => (who === "*" ? "everyone who logs in" : who)))
                       ?? h("span", { class: "soft" }, "–"))),
-        fact("Pipelines", definition.pipelines?.map(pipeline)), fact("Tokens that read", words(definition.read_tokens)),
+        fact("Pipelines", definition.pipelines?.map(pipeline)), fact("Read tokens", words(definition.read_tokens)),
         name !== "*" && fact("A job", text), fact("Quotas", quotas && h("ul", { class: "quotas" }, quotas.map(quota))),
         fact("Shared secrets", words(definition.secrets)), fact("Notifies", words([
           ...definition.notify?.map((line) => line.split(" ")[0]) ?? [],

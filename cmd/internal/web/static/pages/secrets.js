@@ -118,7 +118,7 @@ export async function create(missing = "", ofJob = "") {
   const admin = h("input", { type: "checkbox" });
   await ask("New secret",
     h("div", { class: "access-form" }, labelled("Name", name), scope.node, value.node,
-      may("admin", "*") && choice(admin, "Only for jobs that an admin of the cluster writes")),
+      may("admin", "*") && choice(admin, "Only for jobs saved by a cluster admin")),
     {
       does: "Save",
       async act() {
@@ -142,7 +142,7 @@ async function replace(secret) {
   await ask(`Replace ${secret.name}`,
     h("div", { class: "access-form" },
       h("p", null, "The old value cannot be restored.",
-        secret.job_count > 0 && [" The next executions of ", users(secret), " get the new one."]),
+        secret.job_count > 0 && [" The next executions of ", users(secret), " use the new value."]),
       value.node),
     {
       does: "Replace",

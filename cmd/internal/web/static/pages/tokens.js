@@ -23,7 +23,7 @@ const roles = {
   run: "also run, retry and cancel jobs",
   write: "also change jobs, calendars, pauses and secrets",
   admin: "also change roles, and revoke tokens",
-  ping: "only report that a job elsewhere has run",
+  ping: "only send pings for jobs that run elsewhere",
   proxy: "for a proxy that logs people in to the whole cluster",
   worker: "only admit remote workers",
 };
@@ -56,10 +56,10 @@ export const open = (page) => section(page, {
   path: "v1/tokens",
   about: () => ["A token gives a program one role in one scope. ",
     !me.tokens
-      ? "The API is still open without one. To require tokens, add an admin’s token to the members’ configuration."
+      ? "The API does not require a token yet. To require one, add an admin’s token to the members’ configuration."
       : me.way === "token"
-      ? "Your token cannot create others: log in as a person, or with a token of the configuration."
-      : "Those in the members’ configuration are not listed."],
+      ? "Your token cannot create tokens. Log in as a person, or with a token from the members’ configuration."
+      : "Tokens in the members’ configuration are not listed."],
   none: "There are no tokens.",
   create: (refresh) =>
     me.tokens && me.way !== "token" && action({label: "New token", role: "admin", act: () => create(refresh)}),
@@ -83,7 +83,7 @@ function row(token, refresh) {
   const ofToken = scope && [
     used ? ` · last used ${used} (UTC)` : " · never used", ` · created by ${by}`,
     token.workers && ` · admitted ${someOf(token.workers)}`,
-    token.forget_after && ` · forgets workers after ${shortDuration(token.forget_after)} away`
+    token.forget_after && ` · removes workers after ${shortDuration(token.forget_after)} away`
   ];
   const origin = ofToken || [" · logged in ", time(token.created_at, { seconds: false })];
   return h("li", { "data-key": id, "data-row": true },
@@ -123,7 +123,7 @@ async function create(refresh) {
     h("input", { placeholder: "site=berlin", autocomplete: "off", autocapitalize: "off", spellcheck: "false" });
   const forgetAfter = h("input", { placeholder: "never", autocomplete: "off", autocapitalize: "off" });
   const forWorkers = h("div", { class: "access-form", hidden: true }, labelled("Tags", tags),
-    h("p", { class: "soft" }, "Its workers get only the jobs that name one of these."),
+    h("p", { class: "soft" }, "Workers admitted with this token run only jobs that require one of these tags."),
     labelled("Forget after", forgetAfter),
     h("p", { class: "soft" }, "For machines that come and go: remove a worker that is away this long, such as 10m."));
   const answer = /** @type {{data: Token, headers: Headers} | undefined} */ (await ask("New token",
@@ -176,16 +176,17 @@ function reveal({ name, role, tags, token = "" }, warned) {
     if (role === "proxy") return null;
     if (role === "ping") {
       return [
-        h("p", null, "A job elsewhere reports a success with:"),
+        h("p", null, "A job that runs elsewhere reports a success with:"),
         line("Copy the command", `curl -fsS --retry 5 ${address(`ping/${token}/JOB`)}`)
       ];
     }
     if (role === "worker") {
       const connect = here.startsWith("https:") ? here : "https://ADDRESS-OF-THE-API";
       return [
-        h("p", null, "On each worker, save it as /etc/orrery/token, put this in orrery.yml, and start the agent:"),
+        h("p", null,
+          "On each worker, save the token as /etc/orrery/token, put this in orrery.yml, and start the agent:"),
         line("Copy the configuration", `connect: ${connect}\nconnect-token-file: /etc/orrery/token`),
-        h("p", null, `They get only the jobs that name ${tagWords(tags).join(" or ")}.`),
+        h("p", null, `The workers run only jobs that require ${tagWords(tags).join(" or ")}.`),
         mistakes(warned, "odd"),
       ];
     }
@@ -208,16 +209,18 @@ function reveal({ name, role, tags, token = "" }, warned) {
  * @param {Token} token
  */
 function effectOfRevoking({ name, scope, role, workers }) {
-  if (!scope) return "This login ends. They can log in again while the identity provider lets them.";
+  if (!scope) return "This login ends. The person can log in again if the identity provider allows it.";
   if (role === "worker") {
     const staying =
-      workers && `These stay, and keep getting jobs until they are removed on the Cluster page: ${someOf(workers)}. `;
-    return ["It admits no more workers. ", staying, "This cannot be undone."];
+      workers && `These workers keep getting jobs until you remove them on the Cluster page: ${someOf(workers)}. `;
+    return ["The token admits no more workers. ", staying, "This cannot be undone."];
   }
   const own = me.way === "token" && me.name === `${scope}/${name}`;
   return [
-    role === "ping" ? "Jobs that ping with it will be reported as missed." : "Its users lose access at once.",
-    own && " You are logged in with it.", " This cannot be undone."
+    role === "ping"
+      ? "Jobs that ping with this token will be reported as missed."
+      : "Every client that uses this token loses access at once.",
+    own && " You are logged in with this token.", " This cannot be undone."
   ];
 }
 
@@ -235,7 +238,7 @@ async function revoke(token) {
 
 /** @param {Token} login */
 async function revokeAll({ name, person = name }) {
-  if (!(await confirm(`Revoke all of ${name}?`,
+  if (!(await confirm(`Revoke all logins and tokens of ${name}?`,
         "All their logins end, and every token that they have created stops working. This cannot be undone.",
         "Revoke all", { danger: true }))) {
     return;

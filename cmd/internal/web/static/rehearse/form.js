@@ -123,7 +123,7 @@ export function form({query, members, defaults, setQuery, submit, signal}) {
   },
     h("div", { class: "body" },
       h("div", { class: "bar" }, labelled("Day", day), labelled("From", from), labelled("Hours", hours),
-        labelled("Jobs that never ran take (min)", takes), button),
+        labelled("Duration of jobs that never ran (min)", takes), button),
       h("details", { open: without.size > 0 || Boolean(fails.value) },
         h("summary", null, "What if members fail or are taken away?"),
         h("fieldset", null, h("legend", null, "Without these members"),
@@ -137,12 +137,13 @@ export function form({query, members, defaults, setQuery, submit, signal}) {
           }),
                       name))),
         h("div", { class: "bar" }, labelled("Which member", fails), labelled("What happens", kind), labelled("At", at),
-          labelled("For minutes", lasts))),
+          labelled("Duration (min)", lasts))),
       h("details", { open: kept.trim() !== "" }, h("summary", null, "What if jobs change?"),
         h("p", { class: "soft", id: "editor-keys" },
-          "Changed or new jobs, calendars and pauses as YAML. The day is compared with the one without them. ",
-          h("kbd", null, "Esc"), " ", h("kbd", null, "Tab"), " leaves the text."),
-        text.node, h("div", { class: "bar" }, labelled("Add a job, then Enter", add), labelled("Add files", files)))));
+          "Changed or new jobs, calendars and pauses as YAML. The rehearsal compares the day with and without them. ",
+          h("kbd", null, "Esc"), " ", h("kbd", null, "Tab"), " leaves the editor."),
+        text.node,
+        h("div", { class: "bar" }, labelled("Add a job (press Enter)", add), labelled("Add files", files)))));
 
   const begin = begins;
   begins = false;

@@ -45,7 +45,7 @@ export function result(answer, what, advice) {
           h("b", null,
             worse > 0 ? `That is worse than without the ${what}: `
               : worse < 0 ? `That is better than without the ${what}: `
-                          : `Without the ${what} as many are in time: `),
+                          : `That is no better or worse than without the ${what}: `),
           before.sentence),
       Boolean(answer.paused)
         && h("p", { class: "soft" }, `Pauses skip ${plural(answer.paused ?? 0, "due time")}, as planned.`),
@@ -149,7 +149,7 @@ function caption(group) {
  */
 function row(job, what) {
   const reasons = Object.entries(job.reasons ?? {}).map(([reason,
-    n]) => `${n} × ${reason === "unplaced" ? "no member had room" : reasonText({ reason })}`);
+    n]) => `${n} × ${reason === "unplaced" ? "no member had a free slot" : reasonText({ reason })}`);
   const gap = job.gap_from && job.usual_gap && job.gap >= 2 * job.usual_gap;
   return h("li", { "data-key": job.name, "data-row": true }, h("a", { href: jobAddress(job.name) }, job.name),
     h("span", { class: "end" }, count(job) || "in time", h("span", { class: "soft" }, ` of ${job.runs}`)),
@@ -187,10 +187,10 @@ export function search(submit) {
   },
     h("div", { class: "body" },
       h("div", { class: "bar" }, h("label", { class: "field" }, h("span", null, "Jobs that may move"), names),
-        h("label", { class: "field" }, h("span", null, "Later by at most (min)"), later),
+        h("label", { class: "field" }, h("span", null, "Maximum delay (min)"), later),
         h("button", null, "Suggest better times")),
       h("p", { class: "soft" }, "A job with ", h("code", null, "orrery/move"),
-        " in its labels has its own limit. Nothing changes until you accept.")));
+        " in its labels has its own limit. Nothing changes until you accept a suggestion.")));
 }
 
 /**
