@@ -28,7 +28,8 @@ func PauseWarnings(k gateway.Catalog, job orrery.Job) (all []string) {
 		}
 		if due := firstLoss(p, s, job.MisfirePolicy(k.Config)); !due.IsZero() {
 			all = append(all, fmt.Sprintf(
-				"the pause %s will hold the run of %s for too long, and drop it: raise misfire_window",
+				"the pause %s will delay the execution due at %s beyond misfire_window, so it will be skipped: "+
+					"raise misfire_window",
 				p.Name, due.In(s.Zone()).Format(minutes),
 			))
 		}
@@ -57,7 +58,8 @@ func LossWarnings(jobs []Job, pause orrery.Pause, cfg orrery.ClusterConfig) (all
 			safe[key] = true
 		} else {
 			all = append(all, fmt.Sprintf(
-				"it will hold the run of job %s of %s for too long, and drop it: raise the job's misfire_window",
+				"the pause will delay the execution of job %s due at %s for so long that it will be skipped: "+
+					"raise the job's misfire_window",
 				j.name, due.In(j.schedule.Zone()).Format(minutes),
 			))
 		}

@@ -51,11 +51,12 @@ func Delete(c *gateway.Client, members Members) (a api.Archive, _ error) {
 		return a, err
 	}
 	if dropped > 0 {
-		a.Warnings = append(a.Warnings, fmt.Sprintf("%d executions and audit entries were not written; "+
-			"those that the cluster still has are written if you set it again", dropped))
+		a.Warnings = append(a.Warnings, fmt.Sprintf("%d executions and audit entries were not archived; "+
+			"if you set the archive again, those that the cluster still has will be written to it", dropped))
 	}
 	if before.OutputWaiting > 0 {
-		a.Warnings = append(a.Warnings, fmt.Sprintf("output that waited on %s may never be archived (attempts: %d)",
+		a.Warnings = append(a.Warnings, fmt.Sprintf(
+			"output that waited on %s may never be archived (attempts affected: %d)",
 			api.ListNames(before.OutputMembers), before.OutputWaiting))
 	}
 	if len(before.Unreachable) > 0 {

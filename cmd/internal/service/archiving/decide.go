@@ -113,12 +113,12 @@ func asArguments(at archive.Location) string {
 // warnings words what an admin may not expect of a decision.
 func (r *request) warnings(d decision) (all []string) {
 	if d.ousted != "" {
-		all = append(all, fmt.Sprintf("if cluster %s still runs, it no longer writes or reads here, until it sets "+
-			"the archive with --take-over: a copy of a running cluster needs another address", d.ousted))
+		all = append(all, fmt.Sprintf("if cluster %s is still running, it can no longer use this archive until it "+
+			"takes it back with --take-over: give a copy of a running cluster its own archive address", d.ousted))
 	}
 	if d.foreign && r.found.HasHistory {
-		all = append(all, "it has executions already, which are read as this cluster's: "+
-			"those that this cluster has run so far may have the same ids")
+		all = append(all, "the archive already contains executions, which now count as this cluster's history: "+
+			"their ids may collide with those of executions that this cluster has already run")
 	}
 	former := r.state.GetLastUrl()
 	if endpoint := r.state.GetLocation().GetEndpoint(); endpoint != "" && endpoint != r.at.Endpoint {
@@ -127,7 +127,7 @@ func (r *request) warnings(d decision) (all []string) {
 	switch {
 	case !d.moved || r.state.GetSealedNs() == 0:
 	case former == r.at.URL:
-		all = append(all, "it lacks the latest file that this cluster wrote: "+
+		all = append(all, "the archive lacks the latest file that this cluster wrote: "+
 			"if the former objects still exist, copy them here to keep that history")
 	default:
 		all = append(all, fmt.Sprintf("the files in %s are no longer read: copy them here to keep that history", former))

@@ -134,7 +134,8 @@ var errNotAlive = errors.New("it is not alive")
 
 func cannotAsk(server api.Member, cause error) error {
 	return orrery.Errorf(orrery.Conflict,
-		"every server must test the archive, and %s cannot be asked: %v; try again once it can, or remove it",
+		"every server must test the archive, and %s cannot be asked: %v; "+
+			"try again when that server is back, or remove it",
 		server.Name, cause)
 }
 

@@ -49,7 +49,8 @@ func whyUnapproved(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string
 		}
 		return "It was skipped: nobody had approved it by " + formatNanos(a.UntilNs) + "." + askAgain, decided
 	}
-	sentence = fmt.Sprintf("It was skipped: %d runs of the job were already waiting for an approval.", gate.MaxUnapproved)
+	sentence = fmt.Sprintf("It was skipped: %d executions of the job were already waiting for an approval.",
+		gate.MaxUnapproved)
 	return sentence + askAgain, rule{}
 }
 
@@ -57,7 +58,7 @@ func describeQuestion(r *orrerypb.ExecutionRecord) string {
 	a := r.GetApproval()
 	text := "It is waiting for an approval by " + Approvers(a) + "."
 	if a.AskedAgain > 0 {
-		text += " It has changed, and asked again at " + formatNanos(a.AskedNs) + "."
+		text += " What it would run has changed, so approval was requested again at " + formatNanos(a.AskedNs) + "."
 	}
 	return text + fmt.Sprintf(" To answer, run orrery execution approve %d or reject %[1]d before %s.",
 		r.GetId(), formatNanos(a.UntilNs))

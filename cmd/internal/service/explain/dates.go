@@ -56,12 +56,12 @@ func (c Cluster) aboutAwaited(r *orrerypb.ExecutionRecord, job orrery.Job) (text
 		switch {
 		case err != nil:
 		case outcome == orrery.OutcomeNone:
-			text += fmt.Sprintf(" No run of %s for %s has ended.", name, date)
+			text += fmt.Sprintf(" No execution of %s for %s has ended.", name, date)
 		case i >= 0 && job.WaitFor[i].On.Matches(outcome):
-			text += fmt.Sprintf(" A run of %s for %s has ended, but another one that was due by then has not.",
+			text += fmt.Sprintf(" An execution of %s for %s has ended, but another one that was due by then has not.",
 				name, date)
 		default:
-			text += fmt.Sprintf(" The latest run of %s for %s ended as %v; %s.",
+			text += fmt.Sprintf(" The latest execution of %s for %s ended as %v; %s.",
 				name, date, outcome, howToRepeat(wire.ToJob(view.GetRecord().GetJob()), date))
 		}
 	}

@@ -131,7 +131,7 @@ func TestExplainDatesPausesAndOrigins(t *testing.T) {
 			want: "It is waiting for a member: every matching member is paused or draining: m.\nm is in the pause rack until it is resumed."},
 		"waits for jobs": {
 			record: &orrerypb.ExecutionRecord{DueNs: at("03 08:00"), Date: date(3), WaitsFor: []string{"x", "y"}},
-			want:   "It is waiting for x and y. No run of x for 2027-05-03 has ended. No run of y for 2027-05-03 has ended. To start it anyway: orrery execution release 0.",
+			want:   "It is waiting for x and y. No execution of x for 2027-05-03 has ended. No execution of y for 2027-05-03 has ended. To start it anyway: orrery execution release 0.",
 		},
 		"waited for jobs": {
 			record: ran("03 08:20", &orrerypb.ExecutionRecord{
@@ -142,7 +142,7 @@ func TestExplainDatesPausesAndOrigins(t *testing.T) {
 			want: succeeded + "It started 20m0s late: it waited 15m0s for the jobs in wait_for and 5m0s for its turn or a free member.",
 		},
 		"waited in vain": {record: skipped(orrery.ReasonUnmet, &orrerypb.ExecutionRecord{WaitsFor: []string{"x"}}),
-			want: "It was skipped because it waited in vain for x.\nThe default is start_deadline: 24h."},
+			want: "It was skipped because it gave up waiting for x.\nThe default is start_deadline: 24h."},
 		"replaced while waiting": {
 			record: skipped(orrery.ReasonReplaced, &orrerypb.ExecutionRecord{WaitsFor: []string{"x"}}),
 			want:   "It was skipped because a newer execution replaced it while it waited for x.",
@@ -188,7 +188,7 @@ func TestExplainDatesPausesAndOrigins(t *testing.T) {
 			want: "It is waiting for w1, where it has to run.",
 		},
 		"waits in a backfill": {record: &orrerypb.ExecutionRecord{DueNs: at("03 08:00"), Date: date(3), Backfill: 9},
-			want: "It is waiting for its turn: other runs of the job go first, and so do earlier ones of its backfill. It is the run for 2027-05-03 in backfill 9."},
+			want: "It is waiting for its turn: the job's other executions go first, and so do earlier executions of its backfill. It is the run for 2027-05-03 in backfill 9."},
 	} {
 		view := &orrerypb.JobView{
 			Record: &orrerypb.JobRecord{Job: wire.FromJob(job), CreatedNs: at("01 00:00"), UpdatedNs: at("01 00:00")},

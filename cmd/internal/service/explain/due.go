@@ -147,7 +147,8 @@ func (h history) whyNoExecution(due time.Time) (text string, decided rule) {
 	}
 	if next := wire.Time(h.State.GetNextNs()); !next.IsZero() && !next.After(due) {
 		if h.Paused {
-			return fmt.Sprintf("It has not run because the schedule is paused. When it is resumed, the misfire policy decides about %s.", at), misfireRule(job)
+			return fmt.Sprintf("It has not run because the schedule is paused. When it is resumed, "+
+				"the misfire policy decides whether the due time %s still runs.", at), misfireRule(job)
 		}
 		if pause := aboutPause(h.Pauses, job, h.Now); pause != "" {
 			return fmt.Sprintf("It was due at %s, and has not run because the job is paused.%s", at, pause), rule{}

@@ -56,7 +56,7 @@ func TestExplainDue(t *testing.T) {
 		"will be disabled": {versions: []version{always[0], {"2026-12-08 09:00", off}}, due: "2026-12-11 02:30",
 			text: "It will not run at 2026-12-11 01:30:00Z (02:30 in Europe/Berlin) because the job is disabled, since 2026-12-08 09:00:00Z, by ci.", rule: "disabled: true"},
 		"paused": {versions: always, due: "02:30", next: "2026-12-10 01:30", paused: true,
-			text: "It has not run because the schedule is paused. When it is resumed, the misfire policy decides about 2026-12-10 01:30:00Z (02:30 in Europe/Berlin).", rule: "misfire: once (default)"},
+			text: "It has not run because the schedule is paused. When it is resumed, the misfire policy decides whether the due time 2026-12-10 01:30:00Z (02:30 in Europe/Berlin) still runs.", rule: "misfire: once (default)"},
 		"nobody leads": {
 			versions: always,
 			next:     "2026-12-10 01:30",

@@ -42,5 +42,5 @@ func (c Cluster) aboutEarlyRuns(job *orrerypb.JobState, explained time.Time) str
 }
 
 func howToRerun(job *orrerypb.JobState) string {
-	return "A due time does not fire twice by itself: to repeat it, run orrery job rerun-early " + job.GetName() + "."
+	return "A due time is not repeated automatically: to repeat it, run orrery job rerun-early " + job.GetName() + "."
 }

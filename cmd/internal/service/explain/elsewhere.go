@@ -30,14 +30,15 @@ func whyElsewhere(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string,
 		sentence = fmt.Sprintf("It failed elsewhere with exit code %d, as %s reported at %s.",
 			a.GetResult().GetExitCode(), a.GetMember(), formatNanos(a.GetEndedNs()))
 	case reason == orrery.ReasonReplaced:
-		sentence = started + ", and another start came before its end. If runs overlap, their pings need a rid."
+		sentence = started + ", and another start was reported before its end. If executions overlap, " +
+			"add the parameter rid to their pings to tell them apart."
 	default:
-		sentence = fmt.Sprintf("%s, but no end, and %s. It may still run there.",
+		sentence = fmt.Sprintf("%s, but never reported its end, and %s. It may still be running there.",
 			started, api.DescribeReason(reason, ""))
 		decided = ruleForReason(reason, job)
 	}
 	if orrery.CauseKind(r.GetCause()) == orrery.CausePing {
-		sentence += " No due time was waiting for it."
+		sentence += " The ping did not match any due time."
 	}
 	return sentence, decided
 }

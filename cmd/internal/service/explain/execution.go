@@ -114,7 +114,7 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 			"It never started, because a user had cancelled %s, which finished before the cancel could reach it. "+
 				"To continue the chain: orrery execution retry %d.", work.CancelledParent(r).GetJob(), r.GetId())
 	case len(r.GetSlots()) == 0 && orrery.Reason(r.GetReason()) == orrery.ReasonRestored:
-		w.Text = "No start of it is known" + because(r.GetReason(), "") + "."
+		w.Text = "It is not known whether it started," + because(r.GetReason(), "") + "."
 	case len(r.GetSlots()) == 0:
 		w.Text = "It never started" + because(r.GetReason(), "") + "."
 		decided = ruleForReason(orrery.Reason(r.GetReason()), job)
@@ -133,13 +133,13 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 	w.RuleIsDefault = decided.isDefault
 	if r.GetPause() != "" && orrery.Outcome(r.GetOutcome()) != orrery.OutcomeSkipped {
 		w.Text += " After this failure, pause_after began the pause " +
-			r.GetPause() + ", which lasts until a run succeeds or it is resumed."
+			r.GetPause() + ", which lasts until an execution succeeds or it is resumed."
 	}
 	if gate.ApprovalStateOf(r) == gate.Approved {
 		w.Text += " " + describeAnswer(r)
 	}
 	if r.GetForced() && (wait == gate.ForJobs || wait == gate.ForApproval || gate.Wait(w.Wait).Held()) {
-		w.Text += " A user has released it before, but not from this."
+		w.Text += " A user released it earlier, but that release does not apply to this wait."
 	} else if r.GetForced() {
 		w.Text += " A user has released it."
 	}
@@ -225,12 +225,14 @@ func whyQueued(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, de
 	decided = concurrencyRule(job)
 	switch kind := orrery.CauseKind(r.GetCause()); {
 	case r.GetBackfill() != 0:
-		return "It is waiting for its turn: other runs of the job go first, and so do earlier ones of its backfill.",
+		return "It is waiting for its turn: the job's other executions go first, " +
+				"and so do earlier executions of its backfill.",
 			rule{}
 	case r.GetReplacing() != 0:
 		return "It is waiting for " + formatExecution(r.GetReplacing()) + ", which it replaces, to end.", decided
 	case isOwedInChain(r) && (job.Overlap == orrery.OverlapSkip || job.Overlap == orrery.OverlapReplace):
-		return sentence + ": it has its own date or values, so neither takes the place of the other.", decided
+		return sentence + ": the two have different dates or parameter values, so overlap does not skip or replace " +
+			"either of them.", decided
 	case decided != overlapRule(job) || job.Overlap != orrery.OverlapAllow:
 	case kind == orrery.CauseCatchUp:
 		return sentence + ": missed due times run one at a time.", misfireRule(job)
@@ -413,7 +415,7 @@ func whySkipped(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, d
 		if r.GetBackfill() == 0 {
 			decided = ruleOf("start_deadline", job.WaitLimit(), job.StartDeadline == 0)
 		}
-		return sentence + "it waited in vain for " + awaited(r) + ".", decided
+		return sentence + "it gave up waiting for " + awaited(r) + ".", decided
 	case orrery.ReasonReplaced:
 		if by := r.GetTakenOverBy(); by != 0 {
 			return sentence + formatExecution(by) + " has taken over its work.", rule{}
@@ -442,10 +444,11 @@ func whySkipped(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, d
 	case orrery.ReasonPiledUp:
 		if r.GetBlocker() == 0 {
 			return sentence +
-				fmt.Sprintf("a pause holds only the latest %d chained runs of a job.", gate.MaxHeld), decided
+				fmt.Sprintf("a pause holds only the latest %d chained executions of a job.", gate.MaxHeld), decided
 		}
 		if isOwedInChain(r) {
-			return sentence + fmt.Sprintf("%d owed runs of the job were already waiting.",
+			return sentence + fmt.Sprintf("%d executions of the job with their own date or values were "+
+				"already waiting.",
 				max(gate.MaxOwed, job.QueueLimit)), rule{}
 		}
 		return sentence + fmt.Sprintf(
@@ -567,7 +570,7 @@ func (c Cluster) whySlot(
 	case outcome == orrery.OutcomeLost && job.OnLost == orrery.OnLostFail:
 		return ended + ".", onLostRule(job)
 	case job.OnLost == orrery.OnLostWait && isLostFor(s, orrery.ReasonShutdown):
-		return ended + ". Only a person retries such an attempt.", onLostRule(job)
+		return ended + ". Such an attempt is never retried automatically.", onLostRule(job)
 	case int(s.GetN()) <= job.Retry.Max && job.Retry.On != orrery.RetryOnAny:
 		return ended + ".", ruleOf("retry.on", job.Retry.On, false)
 	case outcome == orrery.OutcomeLost && int(s.GetN()) > job.Retry.Max:
@@ -644,9 +647,9 @@ func describeOrphan(r *orrerypb.ExecutionRecord, member string, job orrery.Job) 
 	if jobs.RunsPods(&job) {
 		where, first = "as a pod of", "a server or worker with that namespace reports the pod's end; if kubectl get pods shows none"
 	}
-	phrase := fmt.Sprintf("may still run %s the machine that had the name %s before: ", where, member)
+	phrase := fmt.Sprintf("may still run %s the machine that was formerly named %s: ", where, member)
 	if job.OnLost != orrery.OnLostWait {
-		return phrase + "it counts as lost when that machine's lease has run out"
+		return phrase + "it counts as lost when that machine's lease expires"
 	}
 	return phrase + fmt.Sprintf("%s, then run orrery execution cancel %d", first, r.GetId())
 }

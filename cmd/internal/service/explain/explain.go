@@ -141,7 +141,8 @@ func (c Cluster) Due(job, at string) (api.Why, error) {
 			"See orrery booking list %s --held.", held, state.GetName())
 	}
 	if waiting := state.GetBookings() - state.GetBookingsHeld(); waiting > 0 {
-		why.Text += fmt.Sprintf(" Bookings that wait: %d, the first for %s.", waiting, formatNanos(state.GetBookedNs()))
+		why.Text += fmt.Sprintf(" Waiting bookings: %d, the first due at %s.", waiting,
+			formatNanos(state.GetBookedNs()))
 		why.Text += c.aboutLateBookings(view)
 	}
 	about, err := c.aboutParents(wire.ToJob(view.GetRecord().GetJob()))

@@ -92,15 +92,15 @@ func (c Cluster) toRepairItems(r *orrerypb.ExecutionRecord, p *api.Progress) (se
 	}
 	switch standing := c.standingOf(r); work.StateOf(standing) {
 	case work.Done:
-		return []string{"The rest has been done or dismissed since."}
+		return []string{"The remaining work has since been done or dismissed."}
 	case work.UnderWay, work.Continued:
-		return []string{fmt.Sprintf("Execution %d has taken up the rest, or a part of it.", standing.By)}
+		return []string{fmt.Sprintf("Execution %d has taken over some or all of the remaining work.", standing.By)}
 	}
 	sentences = append(sentences,
 		fmt.Sprintf("To run only the %ss that did not succeed: orrery execution retry %d.", p.Of, r.GetId()))
 	if failed := items.Filter(items.Rows(r), items.Failed.Is); len(failed) > 0 && r.GetProgress().GetStopped() {
 		sentences = append(sentences, fmt.Sprintf(
-			"If one cannot succeed, let it go first: orrery execution done %d %s --skip.",
+			"If one of them can never succeed, skip it first: orrery execution done %d %s --skip.",
 			r.GetId(), api.ItemFlag(r, failed[0])))
 	}
 	return sentences
@@ -114,7 +114,7 @@ func (c Cluster) whyRow(r *orrerypb.ExecutionRecord, row *orrerypb.ItemRow, x ap
 	case state == items.Away:
 		return "It never started" + because(x.Reason, "") + "." + toRetryItem(r, row, "To run it once it is back")
 	case state == items.Skipped:
-		return "A person has let it go."
+		return "A user has marked it as skipped."
 	case state == items.Done:
 		return "It was marked as done."
 	case state == items.Succeeded:

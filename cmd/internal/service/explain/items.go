@@ -87,7 +87,7 @@ func whyItemsHeld(r *orrerypb.ExecutionRecord) string {
 	if pause := r.GetProgress().GetHeldBy(); pause != "" {
 		clause = "the pause " + pause + " holds it"
 	}
-	return "No more start while " + clause + "." + releaseAdvice(r)
+	return "No more items or members start while " + clause + "." + releaseAdvice(r)
 }
 
 // lackOfItems returns what the slots lack that are due, as a noun phrase.
@@ -142,9 +142,9 @@ func (c Cluster) Item(r *orrerypb.ExecutionRecord, slot int) (api.Why, error) {
 	case s == nil:
 		w.Text = c.whyRow(r, row, x, job)
 	case s.GetCancelling() && outcome == orrery.OutcomeNone:
-		w.Text = "A user cancelled it alone, and it is being stopped on " + s.GetMember() + "."
+		w.Text = "A user cancelled it individually, and it is being stopped on " + s.GetMember() + "."
 	case s.GetCancelling() && outcome == orrery.OutcomeCancelled:
-		w.Text = "A user cancelled it alone." + toRetryItem(r, row, "To run it")
+		w.Text = "A user cancelled it individually." + toRetryItem(r, row, "To run it")
 	case len(s.GetAttempts()) > 0 && orrery.State(s.GetState()) != orrery.StateQueued:
 		c = c.withPods(r, job)
 		w.Text, decided = c.whySlot(r, s, job)

@@ -16,7 +16,7 @@ func aboutLeftOut(r *orrerypb.ExecutionRecord) (text string) {
 	}
 	lacking := items.Lacking(r)
 	if len(lacking) > 0 && r.GetRepairedBy() == 0 && orrery.Outcome(r.GetOutcome()) == orrery.OutcomeSucceeded {
-		text += fmt.Sprintf(" To catch up on %s, without running later jobs again: orrery execution retry %d.",
+		text += fmt.Sprintf(" To run it on %s, without running downstream jobs again: orrery execution retry %d.",
 			api.ListNames(lacking), r.GetId())
 	}
 	return text

@@ -150,11 +150,12 @@ func isLostFor(s *orrerypb.SlotRecord, reason orrery.Reason) bool {
 func (l Losses) AboutRetry() (sentences []string) {
 	if l.Away != "" {
 		sentences = append(sentences,
-			l.Away+" is disconnected, and may still come back with the result: a retry could repeat its work.")
+			l.Away+" is disconnected, and may still reconnect and report the result: a retry could repeat its work.")
 	}
 	if l.Deleted != "" {
 		sentences = append(sentences,
-			l.Deleted+" was deleted, and may have done the work or still run it: check there before a retry.")
+			l.Deleted+" was deleted, so the command may have finished or may still be running: "+
+				"check that machine before you retry.")
 	}
 	if l.Succeeded.Attempt != nil {
 		sentences = append(sentences, l.describe(l.Succeeded, "has succeeded"))
@@ -165,8 +166,9 @@ func (l Losses) AboutRetry() (sentences []string) {
 // AboutDone says what may still contradict a mark as done, in a sentence each.
 func (l Losses) AboutDone() (sentences []string) {
 	if l.Away != "" {
-		sentences = append(sentences, l.Away+" is disconnected, and may still come back with the lost attempt: "+
-			"its result will not count, and if it still runs, it is stopped unless its delivery is at_least_once.")
+		sentences = append(sentences, l.Away+" is disconnected, and may still reconnect and report the lost attempt: "+
+			"the result will be ignored, and if the attempt is still running, it is stopped unless its delivery is "+
+			"at_least_once.")
 	}
 	if l.Failed.Attempt != nil {
 		sentences = append(sentences, l.describe(l.Failed, "has failed"))
@@ -200,7 +202,8 @@ func (c Cluster) aboutLosses(r *orrerypb.ExecutionRecord) (sentences []string) {
 	sentences = append(sentences, l.AboutRetry()...)
 	if l.Succeeded.Attempt != nil && isBroken(r) {
 		sentences = append(sentences,
-			fmt.Sprintf("If that was all its work, run orrery execution done %d instead of a retry.", r.GetId()))
+			fmt.Sprintf("If that attempt did all the work, run orrery execution done %d instead of a retry.",
+				r.GetId()))
 	}
 	return sentences
 }

@@ -78,14 +78,14 @@ func TestALossIsToldThroughItsRepairs(t *testing.T) {
 	}{
 		"a cancelled repair, and a success": {
 			succeeded, orrery.OutcomeCancelled,
-			"execution 7 was declared lost, but has succeeded on b. If that was all its work, run orrery execution done 8",
-			"has succeeded on b. To continue the chain that stopped at a, run orrery execution done 8 if that was all",
+			"execution 7 was declared lost, but has succeeded on b. If that attempt did all the work, run orrery execution done 8",
+			"has succeeded on b. To continue the chain that stopped at a, run orrery execution done 8 if that attempt did all",
 		},
 		"a skipped repair, and no word": {
 			nil, orrery.OutcomeSkipped, "b is disconnected",
 			"could repeat its work. To continue the chain that stopped at a, run orrery execution retry 8.",
 		},
-		"done, and no word":   {nil, orrery.OutcomeSucceeded, "its result will not count", ""},
+		"done, and no word":   {nil, orrery.OutcomeSucceeded, "the result will be ignored", ""},
 		"done, and a failure": {failed, orrery.OutcomeSucceeded, "was declared lost, but has failed on b", ""},
 	} {
 		t.Run(name, func(t *testing.T) {

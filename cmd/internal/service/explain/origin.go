@@ -20,7 +20,7 @@ func aboutOrigin(r *orrerypb.ExecutionRecord) (text string) {
 	}
 	switch {
 	case r.GetFollowUp():
-		text = fmt.Sprintf(" It continues %s with the items that were repaired in the job before.",
+		text = fmt.Sprintf(" It continues %s with the items that were repaired in the upstream job.",
 			formatExecution(r.GetRepairs()))
 	case r.GetCompletes():
 		text = fmt.Sprintf(" It was started%s to complete %s, so no job runs after it.",
@@ -92,6 +92,6 @@ func (c Cluster) aboutLateBookings(v *orrerypb.JobView) string {
 	}
 	return cmp.Or(
 		aboutPause(c.Pauses, wire.ToJob(v.GetRecord().GetJob()), c.Now),
-		" They start as earlier runs of the job make room.",
+		" They start when earlier executions of the job have ended.",
 	)
 }

@@ -86,7 +86,8 @@ func (c Cluster) aboutSplit(histories [][]*orrerypb.ExecutionRecord) string {
 	if len(roots) < 2 {
 		return ""
 	}
-	text := " It runs only if all its parents end as required in the same chain, but their latest runs are in different ones: " + strings.Join(ends, "; ") + "."
+	text := " It runs only if all its parents end as required in the same chain, " +
+		"but their latest executions are in different chains: " + strings.Join(ends, "; ") + "."
 	for _, history := range histories {
 		i := slices.IndexFunc(history, func(x *orrerypb.ExecutionRecord) bool {
 			return roots[x.GetRoot()] && isBroken(x)
@@ -118,7 +119,7 @@ func isBroken(x *orrerypb.ExecutionRecord) bool {
 func (c Cluster) toContinue(x *orrerypb.ExecutionRecord) (text string) {
 	if items.OnlyAwaits(x.GetProgress()) {
 		view, _ := c.State.Job(x.GetJobName()) // without it, there is no advice
-		return " It only awaits items of an earlier job." + c.toGetAwaited(x, JobThen(view, x))
+		return " It is only waiting for items of an upstream job." + c.toGetAwaited(x, JobThen(view, x))
 	}
 	losses := c.Losses(cmp.Or(c.peek(x.GetId()), x))
 	losses.of = 0 // the text is about another job
@@ -135,7 +136,7 @@ func (c Cluster) toContinue(x *orrerypb.ExecutionRecord) (text string) {
 	case x.GetElsewhere(), work.StateOf(standing) == work.Done:
 		command = done
 	case losses.Succeeded.Attempt != nil:
-		command = done + " if that was all its work, or else " + command
+		command = done + " if that attempt did all the work, or else " + command
 	}
 	return fmt.Sprintf("%s To continue the chain that stopped at %s, run %s.", text, x.GetJobName(), command)
 }

@@ -91,7 +91,7 @@ const ListPods = "orrery pod list --namespace NAME --kubeconfig FILE"
 
 // DeleteWithPods says in a clause how to delete a member that has pods.
 func DeleteWithPods(member string) string {
-	return "see with " + ListPods + " which pods have finished, and then run orrery member delete " + member
+	return "run " + ListPods + " to see which pods have finished, and then run orrery member delete " + member
 }
 
 // aboutUnseenEnd returns what to add to the loss of an attempt whose pod nobody has seen end, or "".

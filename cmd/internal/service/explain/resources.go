@@ -38,7 +38,7 @@ func (c Cluster) aboutResources(r *orrerypb.ExecutionRecord, job orrery.Job) str
 		}
 		what, limit := fmt.Sprintf("%d of %s", need, use.GetName()), "capacity"
 		if isQuota {
-			what, limit = "the quota of runs of scope "+scope, "quota"
+			what, limit = "the execution quota of scope "+scope, "quota"
 		}
 		text := fmt.Sprintf("It is waiting for %s: %d of %d are in use", what, use.GetUsed(), use.GetCapacity())
 		if len(holders) > 0 {

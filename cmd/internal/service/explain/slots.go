@@ -43,10 +43,11 @@ func (c Cluster) aboutRoom(r *orrerypb.ExecutionRecord, job orrery.Job) (text st
 		}
 		switch {
 		case list == queue.Bounded && int64(r.GetProgress().GetParallel())*room.perItem >= room.size:
-			text += fmt.Sprintf(" With %s, its items can take all of %s, and other runs then wait.",
+			text += fmt.Sprintf(" With %s, its items can take all of %s, and other executions then wait.",
 				boundOfList(job), room.name)
 		case list == queue.Unbounded && tight && room.headroom > 0:
-			text += fmt.Sprintf(" Its items leave %d free for other runs; set parallel to use more.", room.headroom)
+			text += fmt.Sprintf(" Its items leave %d free for other executions; set parallel to use more.",
+				room.headroom)
 		case tight:
 			text += c.aboutLargestHolder(r, room)
 		}
@@ -186,7 +187,8 @@ func (c Cluster) aboutLargestHolder(r *orrerypb.ExecutionRecord, in room) string
 	case list == queue.Bounded && full:
 		return fmt.Sprintf(" The job %s sets %s, so its items leave none free.", other.Name, boundOfList(other))
 	case list == queue.Unbounded && !full && x.GetProgress().GetDue() > 0 && x.GetRank() < r.GetRank():
-		return fmt.Sprintf(" While items of %s wait, the rest is kept for runs of priority %d or higher.",
+		return fmt.Sprintf(" While items of %s wait, the remaining capacity is reserved for executions of priority "+
+			"%d or higher.",
 			other.Name, other.Priority)
 	}
 	return ""

@@ -33,15 +33,15 @@ func TestWhyNamesWhatFillsTheSlots(t *testing.T) {
 	}{
 		"a list with room": {parallel: 2, running: 2},
 		"a list leaves slots": {running: 6, due: 2, want: " In use: 6 of the 8 slots of m1, by shards 1 (6)." +
-			" Its items leave 2 free for other runs; set parallel to use more."},
+			" Its items leave 2 free for other executions; set parallel to use more."},
 		"a list leaves a quota": {
 			running: 3, due: 5, quota: true,
 			want: " In use: 3 of the 4 runs in the quota of scope shop, by shards 1 (3)." +
-				" Its items leave 1 free for other runs; set parallel to use more.",
+				" Its items leave 1 free for other executions; set parallel to use more.",
 		},
 		"a list takes all": {
 			parallel: 8, running: 8,
-			want: " With parallel: 8, its items can take all of the 8 slots of m1, and other runs then wait.",
+			want: " With parallel: 8, its items can take all of the 8 slots of m1, and other executions then wait.",
 		},
 		"a run beside that": {
 			parallel: 8, running: 8, other: true,
@@ -51,7 +51,7 @@ func TestWhyNamesWhatFillsTheSlots(t *testing.T) {
 		"a lower priority": {
 			running: 6, due: 2, other: true,
 			want: " In use: 6 of the 8 slots of m1, by shards 1 (6)." +
-				" While items of shards wait, the rest is kept for runs of priority 0 or higher.",
+				" While items of shards wait, the remaining capacity is reserved for executions of priority 0 or higher.",
 		},
 	} {
 		job := orrery.Job{Name: "shards", Executor: orrery.ExecutorShell, Each: orrery.Each{Shards: 8}}

@@ -29,18 +29,18 @@ func Stuck(why *orrerypb.Stuck, now time.Time) string {
 	if why.GetFills() != "" {
 		text += fmt.Sprintf("; it and %d more of its executions fill the slots of %s", why.GetBeside(), why.GetFills())
 	} else if why.GetBeside() > 0 {
-		text += fmt.Sprintf("; executions running beside it: %d", why.GetBeside())
+		text += fmt.Sprintf("; other executions of the job that are running: %d", why.GetBeside())
 	}
 	if why.GetSkips() > 0 {
-		text += fmt.Sprintf("; runs skipped behind it: %d", why.GetSkips())
+		text += fmt.Sprintf("; executions skipped because of it: %d", why.GetSkips())
 	}
 	if why.GetQueue() {
-		text += "; it holds back other runs of the job"
+		text += "; it blocks other executions of the job"
 	}
 	if _, isQuota := orrery.ScopeOfRuns(why.GetResource()); isQuota {
-		text += "; other runs wait for its scope's quota"
+		text += "; other executions wait for its scope's quota"
 	} else if why.GetResource() != "" {
-		text += "; other runs wait for its resource " + why.GetResource()
+		text += "; other executions wait for its resource " + why.GetResource()
 	}
 	return text
 }

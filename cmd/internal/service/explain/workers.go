@@ -59,7 +59,7 @@ func Unheard(job orrery.Job, p orrery.Placement, members []orrery.Candidate) str
 		return ""
 	}
 	return "only remote workers match the job, and they do not listen to " + job.Triggers[i].Kind +
-		": give the trigger to a job on another member, and let this one need it"
+		": move the trigger to a job that runs on another member, and list that job in this job's needs"
 }
 
 // Unwatched returns why no member could watch the triggers of a job, or "" if one could.

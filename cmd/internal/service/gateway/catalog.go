@@ -227,7 +227,7 @@ func (k Catalog) Intrusion(job *orrery.Job, members []orrery.Candidate) string {
 		owner := k.Scopes.Intrusion(job, m)
 		if owner != nil && k.Scope(job.Scope()) == nil && m.Remote.Takes(k.Placement(job)) {
 			return fmt.Sprintf("has no defined scope, so on %s it runs as %s, and shares its files and secrets with the jobs of scope %s: "+
-				"give it a scope, or a user that no scope has", m.Member, owner.User, owner.Scope)
+				"give it a scope, or run it as a user that no scope uses", m.Member, owner.User, owner.Scope)
 		}
 	}
 	return ""

@@ -66,7 +66,7 @@ func (k Catalog) describePause(p *orrery.PausePlan) string {
 	switch cause := k.causeOf(p.Pause); {
 	case !p.Resumed.IsZero():
 	case cause == api.PauseByFailures:
-		return p.Jobs[0] + ", after too many failures, until a run succeeds or it is resumed"
+		return p.Jobs[0] + ", after too many failures, until an execution succeeds or it is resumed"
 	case cause == api.PauseBySkip:
 		zone, err := orrery.Job{Timezone: p.Timezone}.Location(k.Config)
 		if err != nil {

@@ -34,7 +34,8 @@ func (c *Client) Execution(id orrery.ExecutionID) (*orrerypb.ExecutionRecord, er
 			return ended, nil
 		}
 		if orrery.CodeOf(err) == orrery.Unavailable {
-			c.Warn("", fmt.Sprintf("the archive cannot be read, and may know how execution %d really ended", id))
+			c.Warn("", fmt.Sprintf("the archive cannot be read, so the outcome shown for execution %d may not "+
+				"be its real one", id))
 		}
 	}
 	return record, err

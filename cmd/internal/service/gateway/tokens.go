@@ -159,7 +159,7 @@ func (c *Client) revoke(target string, w *orrerypb.WriteToken) (api.Revoked, err
 			"",
 			"remote workers that are already admitted stay, and keep getting jobs: "+
 				api.ListNames(revoked.Workers)+"; to remove one, run orrery member delete NAME. "+
-				"Those that are forgotten or ephemeral need another token to return",
+				"Workers that are forgotten or ephemeral need another token to rejoin",
 		)
 	}
 	return revoked, nil

@@ -48,7 +48,7 @@ func (c *Client) RemoveWorker(w *orrerypb.WorkerRecord) error {
 		return err
 	}
 	if w.GetAwaySinceNs() != 0 {
-		c.Warn("", w.GetName()+" is away, so it may still run any attempts that it has: check that before you retry them")
+		c.Warn("", w.GetName()+" is away, so its attempts may still be running: check that before you retry them")
 	}
 	tokens, _ := c.Tokens() // the worker is removed anyway
 	for _, t := range tokens {
@@ -56,7 +56,7 @@ func (c *Client) RemoveWorker(w *orrerypb.WorkerRecord) error {
 			c.Warn("", fmt.Sprintf("its token %s admits workers until %s, so the machine can return with a new key: to prevent that, run orrery token delete %s",
 				t.Name, t.ExpiresAt.Format(time.DateOnly), t.ID))
 			if t.ForgetAfter != 0 {
-				c.Warn("", "the other machines of that token need it whenever they start: give them a successor first")
+				c.Warn("", "other machines may need that token whenever they start: give them a new token first")
 			}
 		}
 	}

@@ -151,7 +151,7 @@ func (t *Tracker) Changes(s Survey, incidents []Incident, told []*orrerypb.Told)
 		if isBelow {
 			ended.Event = Merged
 		} else if isStillListed(former, listed[id]) {
-			ended.Why = "orrery status still lists it, but it is no longer meant for this receiver."
+			ended.Why = "orrery status still lists it, but this receiver is no longer notified of it."
 		}
 		if s.At.Sub(goneSince[id]) >= ResolveAfter {
 			all = append(all, ended)

@@ -25,7 +25,8 @@ const (
 
 // ErrEndless says that a remote worker has sent more than the output of any attempt. No retry helps.
 var ErrEndless = orrery.Errorf(orrery.Conflict,
-	"the output is cut off: its remote worker has sent more than %d MiB, which no agent keeps of an attempt",
+	"the output is cut off: its remote worker has sent more than %d MiB, "+
+		"which is more than an agent keeps for one attempt",
 	spool.MaxFile>>20)
 
 // Events sends a followed output to the caller. An error of Output or End means that the caller is gone.

@@ -155,7 +155,7 @@ func (p Part) attempt(number string) (Attempt, error) {
 	a := attemptIn(p.Execution, id)
 	if a.Record == nil {
 		return a, orrery.Errorf(orrery.NotFound,
-			"attempt %d is no longer kept: the first that is kept is %d, the latest %d",
+			"attempt %d is no longer kept: only attempts %d to %d are available",
 			id.N, slot.GetAttempts()[0].GetN(), latest)
 	}
 	return a, nil

@@ -151,9 +151,9 @@ func readStored(c *gateway.Client, a Attempt, q Query, to Sender, why error) err
 		text = text[max(0, len(text)-q.Tail):]
 	}
 	if missing != nil {
-		c.Warn("", missing.Error()+"; this is only its end, as stored by the cluster")
+		c.Warn("", missing.Error()+"; showing only the end of the output, which the cluster has stored")
 	} else if q.Stream != spool.Any && len(text) > 0 && orrery.CodeOf(why) == orrery.Unavailable {
-		c.Warn("", why.Error()+"; this has both streams, as stored by the cluster")
+		c.Warn("", why.Error()+"; showing the cluster's copy, which combines stdout and stderr")
 	}
 	return to.SendText(memoryText{bytes.NewReader(text)})
 }

@@ -136,10 +136,12 @@ func (r *Reader) archived(c *gateway.Client, p Part, a Attempt, why error) (*off
 	switch {
 	case err == nil && copied.Contradicts(a.Record.GetResult()):
 		copied.Close()
-		return nil, orrery.Errorf(orrery.CodeOf(why), "%v, and the archive has that of another run with this id", why)
+		return nil, orrery.Errorf(orrery.CodeOf(why),
+			"%v, and the output in the archive belongs to another execution with the same id", why)
 	case err == nil && p.mayBeOfOther(c, a, copied):
 		copied.Close()
-		return nil, orrery.Errorf(orrery.CodeOf(why), "%v, and the archive's may be of another run with this id", why)
+		return nil, orrery.Errorf(orrery.CodeOf(why),
+			"%v, and the output in the archive may belong to another execution with the same id", why)
 	case err == nil:
 		return copied, nil
 	case errors.Is(err, archive.ErrNoArchive):

@@ -104,7 +104,7 @@ func (g *graph) check(name string) {
 	for i, need := range g.needs[name] {
 		hint := ""
 		if !g.seesAll && g.lacks(need) {
-			hint = "; a job of another scope needs the role read there"
+			hint = "; to refer to a job of another scope, you need the role read in that scope"
 		}
 		switch missing := inList && (g.deletes(need) || (g.lacks(need) && !g.hidden(name, need))); {
 		case !inList && g.deletes(need):

@@ -42,7 +42,7 @@ func lostDateWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job or
 		}
 		return []string{fmt.Sprintf(
 			"schedule: this change skips the due times that the pause %s holds, from %s on; "+
-				"dates that count stay listed in orrery job attention",
+				"dates whose work is still owed stay listed in orrery job attention",
 			window.Pause, head.In(before.Zone()).Format(dueLayout))}
 	}
 	if date := before.DateOf(head); !job.Disabled && isAhead(before, date, now) && hasPassed(after, date, now) {

@@ -58,7 +58,7 @@ func repeatsOfRename(c *gateway.Client, from, to string) (*repeats, error) {
 func renameWarnings(view *orrerypb.JobView, from string) (all []string) {
 	renamed, state := gateway.DefinitionOf(view), view.GetState()
 	if orrery.DueTimesFollowName(renamed) {
-		text := "~ in its schedule follows the name, so its due times have moved"
+		text := "the ~ in its schedule is derived from the job's name, so its due times have moved"
 		if next := wire.Time(state.GetNextNs()); !next.IsZero() {
 			text += "; the next is " + next.UTC().Format("2006-01-02 15:04:05 UTC")
 		}
@@ -72,7 +72,8 @@ func renameWarnings(view *orrerypb.JobView, from string) (all []string) {
 	}
 	if store.TroubleOf(state) != 0 {
 		all = append(all, fmt.Sprintf(
-			"its recovery will be sent under the new name: at receivers of events, close the alerts for %s yourself",
+			"its recovery will be sent under the new name: close any open alerts for %s yourself, "+
+				"at receivers that get events instead of incidents",
 			from,
 		))
 	}
@@ -105,7 +106,8 @@ func (l *List) renamedWarning(name string) []string {
 		return nil
 	}
 	return []string{
-		fmt.Sprintf("a job with this name was renamed to %s, so this is a second one; to edit that, write its new name",
+		fmt.Sprintf("a job with this name was renamed to %s, so this creates a second job; to edit the renamed job, "+
+			"use its new name",
 			to),
 	}
 }

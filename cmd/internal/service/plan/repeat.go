@@ -126,7 +126,7 @@ func (r *repeats) examine(stored *orrerypb.JobView, edited orrery.Job, cfg orrer
 		name := pauses.SkipName(r.client, r.catalog, edited.Name, former.Scope())
 		fate = "so it is skipped; to let it run, use orrery resume " + name + " after this change"
 	}
-	r.cautions[edited.Name] = []string{fmt.Sprintf("the new due time %s repeats that of %s, %s",
+	r.cautions[edited.Name] = []string{fmt.Sprintf("the new due time %s repeats the work of the due time %s, %s",
 		due.In(after.Zone()).Format(dueLayout), last.In(before.Zone()).Format(dueLayout), fate)}
 }
 

@@ -77,7 +77,7 @@ func unrestorable(versions []*orrerypb.JobRecord) []string {
 		hasOtherRules := schedule.OrCurrent(former.Rules) != schedule.OrCurrent(current.Rules)
 		if hasOtherRules || former.Approval != current.Approval || lacks(former, current) || lacks(current, former) {
 			return []string{"its versions differ in keys that this client does not know, such as approval or rules: " +
-				"only a current one shows and restores those"}
+				"upgrade the client to see and restore those keys"}
 		}
 	}
 	return nil

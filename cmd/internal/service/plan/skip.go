@@ -43,7 +43,7 @@ func skipWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job orrery
 		if !end.from.After(now) || !schedule.IsDueTime(before, end.from) || schedule.IsDueTime(after, end.from) {
 			continue
 		}
-		fate := "is gone, and no other is skipped in its place; check orrery job next " + job.Name
+		fate := "no longer exists, and no other due time is skipped instead; check orrery job next " + job.Name
 		if !end.to.Equal(end.from) && k.Has(feature.MovedSkips) {
 			fate = fmt.Sprintf("moves to %s, and stays skipped; orrery resume %s undoes that",
 				end.to.In(after.Zone()).Format(dueLayout), skip.Name)

@@ -25,14 +25,17 @@ func triggerWarnings(before, after orrery.Job) (all []string) {
 			warn(old, leftBehind(old, after.Triggers, edit))
 		case old.Kind == orrery.TriggerFile:
 			if !maps.Equal(before.Tags, after.Tags) {
-				warn(old, "the tags change, so files that have not started a run are left behind on members that no longer match")
+				warn(old, "the tags change, so files that have not started an execution are left behind on members "+
+					"that no longer match")
 			}
 		case addressOf(old) == addressOf(after.Triggers[i]):
 		case old.Kind == orrery.ExecutorRabbitMQ:
-			warn(old, "the address changes; if that is another broker, the messages in the former one are left behind")
+			warn(old,
+				"the address changes; if that is another broker, the messages in the former broker are not processed")
 		default:
-			warn(old, "the address changes; if that is another broker, the unread messages of the former one are left behind, "+
-				"and those that the new one has received since the trigger was added run, up to a week back")
+			warn(old, "the address changes; if that is another broker, the unread messages of the former broker are "+
+				"not processed, and the job runs for the messages that the new broker has received since the trigger "+
+				"was added, up to a week back")
 		}
 	}
 	return all
@@ -42,7 +45,7 @@ func triggerWarnings(before, after orrery.Job) (all []string) {
 func leftBehind(old orrery.Trigger, after []orrery.Trigger, edit orrery.TriggerEdit) string {
 	what := "its unread messages"
 	if old.Kind == orrery.TriggerFile {
-		what = "its files that have not started a run"
+		what = "its files that have not started an execution"
 	}
 	for i, t := range after {
 		switch {

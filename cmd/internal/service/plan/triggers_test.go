@@ -28,7 +28,7 @@ func TestAnEditSaysWhatItsTriggersLeaveBehind(t *testing.T) {
 		{"file file=/in/* settle=1s", "file file=/in/* settle=1m", ""},
 		{"file file=/in/*.csv", "file file=/in/*", ""},
 		{"file file=/in/a.csv", "file file=/in/?.csv", ""},
-		{"file file=/in/*.csv", "file file=/in/?.csv", "file /in/*.csv: is replaced, so its files that have not started a run are left behind unless they match file /in/?.csv"},
+		{"file file=/in/*.csv", "file file=/in/?.csv", "file /in/*.csv: is replaced, so its files that have not started an execution are left behind unless they match file /in/?.csv"},
 		{"file file=/in/.*", "file file=/in/*", "is replaced"},
 		{"file file=/in/*, file file=/out/*", "file file=/out/*", "file /in/*: is removed"},
 		{"file file=/in/* on a", "file file=/in/* on b", "members that no longer match"},
@@ -50,7 +50,7 @@ func TestAnEditSaysWhatItsTriggersLeaveBehind(t *testing.T) {
 		{
 			"rabbitmq queue.name=a url=amqp://x",
 			"rabbitmq queue.name=a url=amqp://y",
-			"the messages in the former one are left behind",
+			"the messages in the former broker are not processed",
 		},
 	} {
 		got := strings.Join(triggerWarnings(jobOf(c.before), jobOf(c.after)), "\n")

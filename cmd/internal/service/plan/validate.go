@@ -255,7 +255,7 @@ func missingSecrets(c *gateway.Client, job orrery.Job) (warnings []string) {
 	}
 	for _, name := range names {
 		if !slices.ContainsFunc(known, func(s *orrerypb.SecretView) bool { return s.GetName() == name }) {
-			warning := "secret " + name + " is not set, so runs will fail: set it with orrery secret set " + name
+			warning := "secret " + name + " is not set, so executions will fail: set it with orrery secret set " + name
 			if scope := job.Scope(); scope != "" {
 				warning += " --scope " + scope
 			}

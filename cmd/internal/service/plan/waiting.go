@@ -67,22 +67,24 @@ func warnFollowers(work api.Unstarted, before, after orrery.Job) []string {
 			warnings = append(warnings, fmt.Sprintf("params.%s: is removed, so %s", name, unfit(work)))
 		case work.Runs > 0 && len(before.Needs) > 0 && now.From != before.Params[name].From:
 			warnings = append(warnings, fmt.Sprintf(
-				"params.%s.from: is changed, so any of %s that has only the former result keeps the former definition",
+				"params.%s.from: is changed, so any of %s that has only the result that was named before keeps the "+
+					"former definition",
 				name, runs))
 		}
 	}
 	if work.Runs > 0 && len(before.Needs) > 0 && jobs.ChangesSources(&before, &after, nil) {
 		warnings = append(warnings,
-			"needs: names other jobs, so any of "+runs.String()+" that is chained keeps the former definition")
+			"needs: is changed, so any of "+runs.String()+" that was started by a chain keeps the former definition")
 	}
 	if work.Runs > 0 && before.FansOut() && !jobs.FansOutOver(&after, before.Each.IsZero()) {
 		warnings = append(warnings,
-			"it no longer fans out as before, so any of "+runs.String()+" that is for some items keeps the former definition")
+			"it no longer fans out as before, so any of "+runs.String()+" that is limited to certain items keeps the "+
+				"former definition")
 	}
 	if warnings == nil {
 		warnings = []string{work.String() + " will run the new definition"}
 	} else {
-		warnings[len(warnings)-1] += "; any other waiting work follows the edit"
+		warnings[len(warnings)-1] += "; any other waiting work uses the new definition"
 	}
 	for _, name := range before.Params.Names() {
 		was, now := before.Params[name].Default, after.Params[name].Default
@@ -130,7 +132,7 @@ func (l *List) chainWarnings(before, after orrery.Job) (warnings []string) {
 			continue
 		}
 		if busy := l.busyBefore(l.existing[after.Name], map[string]bool{}); busy != nil {
-			has := "an open run"
+			has := "an unfinished execution"
 			if busy.open == 0 {
 				has = "an execution to retry"
 			}

@@ -40,18 +40,20 @@ func WarnOfNamedTags(c *gateway.Client, token api.Token) {
 	if len(scopes) > 0 {
 		c.Warn(
 			"",
-			"its workers can get all jobs and their secrets of the scopes whose members name one of its tags: "+
+			"the token's workers can get all jobs and secrets of these scopes, "+
+				"whose key members names one of the token's tags: "+
 				api.ListNames(scopes),
 		)
 	}
 	if len(jobs) > 0 {
 		c.Warn(
 			"",
-			"its workers can get the jobs that already name one of its tags, and their secrets: "+api.ListNames(jobs),
+			"the token's workers can get these jobs and their secrets, because the jobs already name one of the "+
+				"token's tags: "+api.ListNames(jobs),
 		)
 	}
 	if err != nil {
-		c.Warn("", "not all jobs could be checked: its workers can get any that names one of its tags")
+		c.Warn("", "not all jobs could be checked: the token's workers can get any job that names one of its tags")
 	}
 }
 

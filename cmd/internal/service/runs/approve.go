@@ -21,7 +21,8 @@ func Decide(c *gateway.Client, id string, d api.Decision, reject bool) ([]api.Ex
 		return nil, err
 	}
 	if NamesPart(id) {
-		return nil, orrery.Invalidf("execution %q: an approval is for all its parts: expected %d", id, execution)
+		return nil, orrery.Invalidf("execution %q: an approval applies to the whole execution, "+
+			"not to one item or member: expected %d", id, execution)
 	}
 	answer := &orrerypb.Approve{Execution: uint64(execution), Reject: reject, Note: d.Note, Digest: d.Digest}
 	if err := c.Approve(answer); err != nil {

@@ -86,7 +86,8 @@ func planBackfill(c *gateway.Client, b api.Backfill, confirmed bool) (plan backf
 	case len(b.Jobs) == 0 || len(b.Jobs) > orrery.MaxFires:
 		return backfillPlan{}, orrery.Invalidf("jobs: %d names: expected 1 to %d", len(b.Jobs), orrery.MaxFires)
 	case b.Missing != nil && (b.Failed || len(b.Jobs) > 1):
-		return backfillPlan{}, orrery.Invalidf("missing: expected a single job, and no failed")
+		return backfillPlan{}, orrery.Invalidf("missing: this option takes a single job, " +
+			"and cannot be combined with the option failed")
 	case b.Parallel < 0 || b.Parallel > orrery.MaxFires:
 		return backfillPlan{}, orrery.Invalidf("parallel %d: expected 1 to %d", b.Parallel, orrery.MaxFires)
 	}
@@ -190,7 +191,7 @@ func chooseFailedDates(
 	c *gateway.Client, b api.Backfill, request *orrerypb.StartBackfillRequest, confirmed bool,
 ) ([]*orrerypb.ExecutionRecord, error) {
 	if b.From != "" || b.To != "" || b.Dates != nil {
-		return nil, orrery.Invalidf("failed chooses the dates itself: expected no from, to or dates")
+		return nil, orrery.Invalidf("the option failed chooses the dates itself: expected no from, to or dates")
 	}
 	if _, err := c.Job(b.Jobs[0]); err != nil {
 		return nil, err
@@ -227,7 +228,8 @@ func chooseFailedDates(
 		err := c.Caller().Rights.Check(orrery.RoleRun, part.GetScope())
 		if err != nil && len(wire.ToGiven(request.Values).List()) > 0 {
 			return nil, orrery.Errorf(
-				orrery.Forbidden, "backfill %d has the values of another scope: give your own; to repeat those, %v",
+				orrery.Forbidden, "backfill %d used parameter values for a job of another scope: "+
+					"pass your own values; to reuse the former ones, %v",
 				all[0].GetId(), err,
 			)
 		}
@@ -338,7 +340,7 @@ func warnOfLeftOut(c *gateway.Client, job string, b *orrerypb.BackfillRecord) {
 	}
 	if len(dates) > 0 {
 		c.Warn(job, "members were left out on "+api.ListNames(formatDates(ascending(dates)))+
-			"; orrery job attention "+job+" says how they catch up")
+			"; orrery job attention "+job+" shows how to run the job on them")
 	}
 }
 
@@ -357,7 +359,8 @@ func CancelBackfill(c *gateway.Client, job string, running bool) (api.BackfillJo
 	}
 	if scopes := uncancellableScopes(c, job); len(scopes) > 0 {
 		c.Warn(
-			job, "its runs in scope "+strings.Join(scopes, ", ")+" continue: cancelling them needs the role run there",
+			job, "the backfill's executions in scope "+strings.Join(scopes, ", ")+" continue: "+
+				"cancelling them needs the role run there",
 		)
 	}
 	return Backfill(c, job)

@@ -43,7 +43,8 @@ func limitToMissing(c *gateway.Client, plan *orrerypb.StartBackfill) error {
 			continue
 		}
 		if later := ranAlone[date]; later != nil {
-			c.Warn(part.Job, fmt.Sprintf("this leaves out %v, because the later job %s would repeat its execution %d",
+			c.Warn(part.Job, fmt.Sprintf("%v is left out, because the downstream job %s has already run for it, "+
+				"as execution %d, and would run again",
 				orrery.Date(date), later.JobName, later.Id))
 			continue
 		}
@@ -58,7 +59,7 @@ func limitToMissing(c *gateway.Client, plan *orrerypb.StartBackfill) error {
 		}
 	}
 	if len(unclear) > 0 {
-		c.Warn(part.Job, fmt.Sprintf("this leaves out work that may not be complete, on %s; "+
+		c.Warn(part.Job, fmt.Sprintf("some work that may be incomplete is left out, on %s; "+
 			"orrery execution list %s --date DATE shows what has run", api.ListNames(formatDates(unclear)), part.Job))
 	}
 	if len(dates) == 0 {

@@ -22,12 +22,13 @@ type obstacle string
 
 const (
 	notUpgraded obstacle = "some servers run an older release"
-	newValues   obstacle = "a value is given that the failed job does not take"
-	otherValues obstacle = "values of the latest backfill are replaced, which only with --yes counts as a correction"
-	newJobs     obstacle = "a job was not named in the latest backfill"
-	notKept     obstacle = "an execution that did not succeed is no longer kept"
-	notAllowed  obstacle = "a repair needs the role run in another scope"
-	unmetWait   obstacle = "a job has waited for another in vain"
+	newValues   obstacle = "you passed a parameter that the failed job does not have"
+	otherValues obstacle = "the parameter values differ from those of the latest backfill, " +
+		"which counts as a correction only with --yes"
+	newJobs    obstacle = "a job was not named in the latest backfill"
+	notKept    obstacle = "an execution that did not succeed is no longer kept"
+	notAllowed obstacle = "a repair needs the role run in another scope"
+	unmetWait  obstacle = "a job gave up waiting for another job"
 )
 
 // pastDate is what the history knows about one date of a backfill.

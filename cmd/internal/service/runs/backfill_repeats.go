@@ -29,8 +29,9 @@ func warnOfRepeats(c *gateway.Client, names []string, plan backfillPlan) (all []
 			return nil, err
 		}
 		if dates := plan.repeats(part, settled); len(dates) > 0 {
-			c.Warn(part.Name, "this repeats "+api.ListNames(formatDates(dates))+", where its work is done, dismissed or "+
-				"under way; orrery job attention lists what is left, and how to retry only that")
+			c.Warn(part.Name, "this repeats "+api.ListNames(formatDates(dates))+", "+
+				"although that work is already done, dismissed or under way; "+
+				"orrery job attention lists what is left, and how to retry only that")
 			all = append(all, dates...)
 		}
 	}

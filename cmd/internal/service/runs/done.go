@@ -31,7 +31,8 @@ type Mark struct {
 // started, of lost attempts, and of each job that follows and that the results do not fit.
 func MarkDone(c *gateway.Client, t Target, m Mark) (parts []api.Execution, done gateway.Written, err error) {
 	if m.Skip && len(m.Results) > 0 {
-		return nil, done, orrery.Invalidf("skip: no job follows a skipped item: expected no results")
+		return nil, done, orrery.Invalidf("skip: cannot be combined with results, " +
+			"because no downstream job runs for a skipped item")
 	}
 	r := &orrerypb.Repair{Done: true, Results: m.Results, Skip: m.Skip}
 	old, invalid := t.prepare(c, r)
@@ -54,7 +55,7 @@ func MarkDone(c *gateway.Client, t Target, m Mark) (parts []api.Execution, done 
 	}
 	if more := len(mismatches) - maxMismatches; more > 0 {
 		mismatches = append(mismatches[:maxMismatches], fmt.Sprintf(
-			"the results do not fit %d more of the jobs that follow: orrery status shows those that fail",
+			"the results do not fit %d more downstream jobs: orrery status will show those that fail",
 			more,
 		))
 	}
@@ -221,13 +222,15 @@ func describeMismatch(child orrery.Job, parent orrery.Parent, root orrery.Given)
 		}
 	}
 	if result, isOwn := strings.CutPrefix(child.Each.From, parent.Job+"."); causes == nil && isOwn {
-		return fmt.Sprintf("the results do not fit job %q, which follows: %v; it needs the result %s, which -p gives; "+
-			"without that, run its items with orrery job run %[1]s --item NAME", child.Name, first, result)
+		return fmt.Sprintf("the results do not fit the downstream job %q: %v; it needs the result %s, "+
+			"which you can pass with -p; otherwise run its items with orrery job run %[1]s --item NAME", child.Name,
+			first, result)
 	}
 	if causes == nil { // its list of items, which a retry cannot be given
-		return fmt.Sprintf("the results do not fit job %q, which follows: %v; to give it its items, run %s again",
+		return fmt.Sprintf("the results do not fit the downstream job %q: %v; to give it its items, run %s again",
 			child.Name, first, parent.Job)
 	}
-	return fmt.Sprintf("the results do not fit job %q, which follows: %s; if it fails, give it the values with orrery execution retry ID %s; orrery execution list %s shows the ID",
+	return fmt.Sprintf("the results do not fit the downstream job %q: %s; if it fails, "+
+		"give it the values with orrery execution retry ID %s; orrery execution list %s shows the ID",
 		child.Name, strings.Join(causes, "; "), strings.Join(flags, " "), child.Name)
 }

@@ -27,12 +27,13 @@ func describeTakenOver(old *orrerypb.ExecutionRecord, r *orrerypb.Repair) string
 	}
 	names := api.ListNames(slices.Sorted(maps.Keys(results)))
 	if !old.GetByMember() {
-		return fmt.Sprintf("the jobs that follow get what the unsuccessful attempt has written for %s; -p would replace that",
+		return fmt.Sprintf("downstream jobs get the values that the unsuccessful attempt wrote for %s; "+
+			"use -p to replace them",
 			names)
 	}
 	if len(r.Items)+len(old.GetOthers()) > 0 {
-		return fmt.Sprintf("the jobs that follow get no %s for %s, or what an unsuccessful attempt has written; "+
-			"-p with --item gives an item its results", names, api.ListItems(rowsOfRepair(old, r.Items)))
+		return fmt.Sprintf("downstream jobs get no %s for %s, or only what an unsuccessful attempt wrote; "+
+			"use -p with --item to set an item's results", names, api.ListItems(rowsOfRepair(old, r.Items)))
 	}
 	var keys []string
 	for _, slot := range old.GetSlots() {
@@ -40,7 +41,8 @@ func describeTakenOver(old *orrerypb.ExecutionRecord, r *orrerypb.Repair) string
 			keys = append(keys, store.KeyOf(old, slot))
 		}
 	}
-	return fmt.Sprintf("the jobs that follow get %s with nothing for %s, or with what their unsuccessful attempts have written; -p would replace the results of all",
+	return fmt.Sprintf("downstream jobs get %s without a value for %s, or with the values that their unsuccessful "+
+		"attempts wrote; -p would replace the results of all items or members",
 		names, api.ListNames(keys))
 }
 
@@ -59,7 +61,7 @@ func describeItemMismatch(
 			Results:   own.Values,
 		}
 		if err := child.CheckParent(parent, root); err != nil {
-			return fmt.Sprintf("the results of %s do not fit job %q, which follows: %v; "+
+			return fmt.Sprintf("the results of %s do not fit the downstream job %q: %v; "+
 				"if it fails, give it the values with orrery job retry %[2]s %[4]s -p NAME=VALUE",
 				api.ShortItem(row.Text), child.Name, err, api.ItemFlag(old, row))
 		}
@@ -85,7 +87,7 @@ func describeDefaults(child orrery.Job, parent orrery.Parent, root orrery.Given)
 	if len(names) == 0 || len(child.Needs) > 1 {
 		return ""
 	}
-	return fmt.Sprintf("job %q, which follows, gets its default for %s, as there is no such result",
+	return fmt.Sprintf("the downstream job %q uses its default for %s, because this execution has no such result",
 		child.Name, api.ListNames(names))
 }
 
@@ -105,6 +107,7 @@ func warnOfUnstarted(c *gateway.Client, old *orrerypb.ExecutionRecord, r *orrery
 func warnOfBypass(c *gateway.Client, old *orrerypb.ExecutionRecord) {
 	if old.Approval != nil && gate.ApprovalStateOf(old) != gate.Approved {
 		c.Warn("", fmt.Sprintf(
-			"Execution %d was never approved, but the jobs after it take it as done. The audit log records that.", old.Id))
+			"Execution %d was never approved, but downstream jobs treat it as done. The audit log records that.",
+			old.Id))
 	}
 }

@@ -220,7 +220,8 @@ func CancelItems(c *gateway.Client, t Target) ([]api.Execution, error) {
 		return nil, err
 	}
 	if x, _ := c.PeekExecution(execution); x.GetProgress().GetCanary() && x.Progress.Waiting+x.Progress.Due > 0 {
-		c.Warn("", fmt.Sprintf("The next takes the place of a cancelled canary. To stop all: orrery execution cancel %d.", x.Id))
+		c.Warn("", fmt.Sprintf("If you cancel a canary, the next item or member becomes the canary. "+
+			"To cancel the whole execution: orrery execution cancel %d.", x.Id))
 	}
 	return readAfter(c, execution, "changed")
 }

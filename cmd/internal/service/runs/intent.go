@@ -89,7 +89,8 @@ func selectByValues(c *gateway.Client, t Target, changed map[string]string) Targ
 	if standing.GetExecution() == 0 || standing.Execution == uint64(id) {
 		return t
 	}
-	c.Warn("", fmt.Sprintf("These values are those of execution %d, which is retried in place of %d.", standing.Execution, id))
+	c.Warn("", fmt.Sprintf("These parameter values match execution %d, so it is retried instead of execution %d.",
+		standing.Execution, id))
 	return Target{ID: api.FormatID(standing.Execution)}
 }
 

@@ -22,7 +22,7 @@ func Retry(
 	changed = splitLater(c, old, r, changed)
 	switch {
 	case mayRepair(old, r) && succeededInArchive(c, old):
-		invalid = orrery.Errorf(orrery.Conflict, "execution %d has succeeded, which only the archive knows, "+
+		invalid = orrery.Errorf(orrery.Conflict, "according to the archive, execution %d has succeeded, "+
 			"so a retry would repeat its work; if you want that, use orrery job run %s", old.Id, old.JobName)
 	case mayRepair(old, r):
 		r.Values, invalid = valuesOfItems(c, old, r, changed)

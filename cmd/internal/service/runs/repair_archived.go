@@ -59,7 +59,8 @@ func addSequel(c *gateway.Client, x *orrerypb.ExecutionRecord) error {
 			return err
 		}
 		if page.Away != nil || len(page.Unreadable) > 0 {
-			return orrery.Errorf(orrery.Unavailable, "execution %d is only in the archive, which may show its work as done: %s",
+			return orrery.Errorf(orrery.Unavailable, "execution %d is only in the archive, "+
+				"which cannot be read completely to check whether its work has been done since: %s",
 				x.Id, strings.Join(page.Warnings(), "; "))
 		}
 		for _, row := range page.Rows {

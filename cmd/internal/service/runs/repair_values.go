@@ -32,7 +32,7 @@ func valuesOfItems(
 		return valuesOfRetry(c, old, changed)
 	case len(r.Items) > len(rows):
 		return nil, orrery.Errorf(orrery.Conflict,
-			"%s last ran with corrected values; retry the others apart", api.ListItems(rows))
+			"%s last ran with corrected values; retry the other items separately", api.ListItems(rows))
 	case len(r.Items) == 0:
 		for _, row := range rows {
 			r.Items = append(r.Items, items.IndexName(row.Index))

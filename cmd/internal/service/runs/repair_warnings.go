@@ -26,7 +26,8 @@ func warnOfItems(c *gateway.Client, old *orrerypb.ExecutionRecord, changed map[s
 			return
 		}
 		if each.IsZero() && done > 0 {
-			c.Warn("", fmt.Sprintf("The job no longer has each, so the retry runs it as a whole, although %s had succeeded.",
+			c.Warn("", fmt.Sprintf("The job no longer has the key each, so the retry runs it as a whole, "+
+				"although %s had succeeded.",
 				check.Plural(done, "item")))
 			return
 		}

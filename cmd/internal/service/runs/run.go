@@ -70,7 +70,7 @@ func Start(c *gateway.Client, r Request) (done gateway.Written, before *orrerypb
 		warnIfSkipped(c, done.GetExecution())
 	}
 	if next := before.GetDependents(); len(r.Items) > 0 && len(next) > 0 {
-		c.Warn("", fmt.Sprintf("Any job that follows in this new chain, from %s on, gets only these items.",
+		c.Warn("", fmt.Sprintf("The downstream jobs in this new chain, starting with %s, get only these items.",
 			api.ListNames(next)))
 	}
 	return done, before, nil
@@ -92,7 +92,8 @@ func skipDueFor(c *gateway.Client, view *orrerypb.JobView, date orrery.Date) {
 	if err := pauses.SkipDueTime(c, job.Name, due); err != nil {
 		fate = fmt.Sprintf("and could not be skipped: %v; use orrery job skip %s", err, job.Name)
 	}
-	c.Warn("", fmt.Sprintf("The due time %s is for %s too, %s.", due.In(times.Zone()).Format(time.DateTime), date, fate))
+	c.Warn("", fmt.Sprintf("The due time %s is also for the date %s, %s.",
+		due.In(times.Zone()).Format(time.DateTime), date, fate))
 }
 
 // warnIfSkipped warns if a new execution was skipped at once, as happens with overlap: skip.

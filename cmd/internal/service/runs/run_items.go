@@ -73,7 +73,8 @@ func checkMembers(c *gateway.Client, view *orrerypb.JobView, names []string) err
 				check.Quote(name), job.Name, cmp.Or(api.ListNames(slices.Sorted(maps.Keys(matching))), "there is none"))
 		}
 		if m.Status != api.MemberAlive || m.Draining {
-			c.Warn("", name+" is not available: this execution waits for it, and counts for the job's overlap meanwhile")
+			c.Warn("", name+" is not available: this execution waits for it, and meanwhile counts as running for the "+
+				"job's overlap policy")
 		}
 	}
 	return nil
@@ -96,7 +97,7 @@ func checkHasList(c *gateway.Client, view *orrerypb.JobView, r Request) error {
 	if r.Strict {
 		return err
 	}
-	c.Warn("", "This run will fail: "+err.Error())
+	c.Warn("", "This execution will fail: "+err.Error())
 	return nil
 }
 

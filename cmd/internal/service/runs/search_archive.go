@@ -218,12 +218,13 @@ func (q Query) searchDeletedJob(c *gateway.Client, noJob error) (list api.Execut
 	case err != nil, len(merged.Rows) > 0, q.Before != 0:
 		return list, err
 	case merged.More != 0 || slices.ContainsFunc(merged.Gaps, mayHideJob):
-		c.Warn("", fmt.Sprintf("job %q does not exist; the archive may have a deleted one of that name", q.Job))
+		c.Warn("", fmt.Sprintf("job %q does not exist; the archive may have a deleted job of that name", q.Job))
 		return list, nil
 	case len(q.aliases) > 0, wasArchived(c, q.Job):
 		return list, nil
 	case len(merged.Gaps) > 0:
-		return list, orrery.Errorf(orrery.NotFound, "%v; the executions of a deleted one may lie in a gap of the history", noJob)
+		return list, orrery.Errorf(orrery.NotFound,
+			"%v; if it was deleted, its executions may fall into a gap in the history", noJob)
 	}
 	return list, noJob
 }

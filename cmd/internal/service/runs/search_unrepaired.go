@@ -52,7 +52,7 @@ func (q Query) searchUnrepaired(c *gateway.Client) (api.ExecutionList, error) {
 			check.Plural(q.only.dropped, "older failure")))
 	}
 	if q.only.isCut {
-		c.Warn("", "too many failures are not repaired to list them all: name a job")
+		c.Warn("", "there are too many unrepaired failures to list them all: name a job")
 	}
 	q.States = []string{"failed", "lost"}
 	q.NoArchive = true

@@ -21,7 +21,8 @@ func ItemsOf(id string, names []string) (Target, error) {
 	case !NamesPart(id):
 		return Target{id, names}, CheckItems(names)
 	case len(names) > 0:
-		return Target{}, orrery.Invalidf("execution %q is an item already: expected its id or items, not both", id)
+		return Target{}, orrery.Invalidf("execution %q already names one item: expected either the id of an item or "+
+			"a list of items, not both", id)
 	}
 	return Target{ID: id}, nil
 }
@@ -62,7 +63,8 @@ func (t Target) resolve(c *gateway.Client) (execution uint64, names []string, er
 	}
 	if !api.HasItems(record) {
 		return 0, nil, orrery.Invalidf(
-			"execution %q: without items, a repair or a cancel covers all parts: expected %d", t.ID, id)
+			"execution %q: this execution has no items, so it can only be repaired or cancelled as a "+
+				"whole: expected %d", t.ID, id)
 	}
 	row := api.RowAt(record, part)
 	if row == nil {
@@ -74,7 +76,8 @@ func (t Target) resolve(c *gateway.Client) (execution uint64, names []string, er
 			return uint64(id), []string{name}, nil
 		}
 	}
-	return 0, nil, orrery.Invalidf("execution %q: other items have its text and its index as their names", t.ID)
+	return 0, nil, orrery.Invalidf("execution %q: this item is ambiguous, because both its text and its index are "+
+		"also the names of other items", t.ID)
 }
 
 // prepare sets the execution and the items of a repair, and returns the execution that it replaces: with items, the

@@ -112,7 +112,8 @@ func takeItem(each orrery.Each, values map[string]string) (orrery.Values, error)
 	case given:
 		delete(values, each.Name)
 	case each.From != "" || each.Shards+len(each.List) == 0:
-		return nil, orrery.Invalidf("parameter %s: missing: a test runs one item of each, so give its value", each.Name)
+		return nil, orrery.Invalidf("parameter %s: missing: a test run covers only one item of the job's list "+
+			"(each), so pass that item as the value", each.Name)
 	default:
 		items, _ := each.Items(nil, nil) // the job is valid
 		item = items[0]

@@ -38,7 +38,7 @@ func Plan(c *gateway.Client, wanted orrery.ClusterConfig, now time.Time) (api.Se
 	}
 	if s.after.RequestsMaxAge < s.before.RequestsMaxAge || s.after.RequestsKept < s.before.RequestsKept {
 		plan.Effects = append(plan.Effects, fmt.Sprintf("only the last %s within %s will be remembered: "+
-			"an older one takes effect twice if it is sent again",
+			"if a client resends an older write, it takes effect twice",
 			check.Plural(s.after.RequestsKept, "write"), spanInWords(s.after.RequestsMaxAge)))
 	}
 	if s.after.Zone == s.before.Zone && s.after.Compat == s.before.Compat &&

@@ -13,7 +13,7 @@ import (
 // whyUnapproved says who may approve a run, and for how long. It begins with what tells x from other runs, unless x is
 // nil.
 func (s *survey) whyUnapproved(k *concern, x *orrerypb.ExecutionRecord) string {
-	cause := fmt.Sprintf("%s left for an answer by %s",
+	cause := fmt.Sprintf("%s left to approve or reject it, by %s",
 		api.Ago(s.now, gate.ApprovalEnds(k.Approval)), explain.Approvers(k.Approval))
 	if !x.GetOwed() {
 		return cause

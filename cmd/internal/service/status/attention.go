@@ -238,7 +238,7 @@ func (s *survey) confirm(k *concern) bool {
 			return true
 		}
 		k.Kind = attention.Missed
-		k.why = "all members were unavailable or full; one is available now"
+		k.why = "all members were unavailable or full at the time; one is available now"
 		if filler := s.fillers.Of(cluster, job); filler != "" {
 			k.Kind = attention.Waiting
 			k.why = "no slot is free: " + filler

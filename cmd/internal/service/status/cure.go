@@ -29,13 +29,14 @@ type wording struct {
 }
 
 var wordings = map[attention.Kind]wording{
-	attention.Late: {"its finish_by cannot hold", "is late", "more jobs are late"},
+	attention.Late: {"its finish_by cannot be met", "is late", "more jobs are late"},
 	attention.Paused: {
 		"it has failed pause_after times in a row",
 		"was paused by its failures",
 		"more jobs were paused by their failures",
 	},
-	attention.Held:   {"they may have run", "has bookings that a restore holds", "more jobs have held bookings"},
+	attention.Held: {"they may have run", "has bookings that a restore holds",
+		"more jobs have held bookings"},
 	attention.Stuck:  {"its execution does not end", "is stuck", "more jobs are stuck"},
 	attention.Failed: {"no details are available", "failed", "more jobs failed"},
 	attention.Missed: {"it did not start in time", "missed a run", "more jobs missed a run"},
@@ -43,15 +44,17 @@ var wordings = map[attention.Kind]wording{
 		"no matching member was available", "did not run at its last due time", "more jobs found no member",
 	},
 	attention.Stranded: {"a job before it has failed", "is stranded", "more jobs are stranded"},
-	attention.Disabled: {"a job in it is disabled", "is in a chain that is cut", "more jobs are in chains that are cut"},
-	attention.Waiting:  {"it has not started", "has waited too long", "more jobs have waited too long"},
-	attention.Approval: {"nobody has answered", "waits for an approval", "more jobs wait for an approval"},
-	attention.Secret:   {"one that it refers to is not set", "lacks a secret", "more jobs lack secrets"},
+	attention.Disabled: {"a job in the chain is disabled", "is in an interrupted chain",
+		"more jobs are in interrupted chains"},
+	attention.Waiting: {"it has not started", "has waited too long", "more jobs have waited too long"},
+	attention.Approval: {"nobody has approved or rejected it", "waits for an approval",
+		"more jobs wait for an approval"},
+	attention.Secret: {"a secret that it refers to is not set", "lacks a secret", "more jobs lack secrets"},
 	attention.Trigger: {
 		"it does not work", "has a trigger that does not work", "more jobs have triggers that do not work",
 	},
 	attention.Notification: {
-		"a receiver does not take it",
+		"a receiver does not accept it",
 		"has a notification that was not delivered",
 		"more jobs have notifications that were not delivered",
 	},
@@ -98,7 +101,7 @@ func (s *survey) describe(k *concern, details bool) api.Attention {
 	a.Owner = job.Owner
 	usual := wordings[k.Kind].cause
 	if !details && k.Kind == attention.Failed && k.Execution != 0 {
-		usual = "this list is too long for every cause: see orrery execution get " + a.Execution
+		usual = "the cause is omitted because this list is long: see orrery execution get " + a.Execution
 	}
 	a.Cause = cmp.Or(whyItemsAreLeft(k, x), whyForgotten(k), s.causeOf(k, job, x), usual)
 	addWork(&a, k)
@@ -118,23 +121,28 @@ func (s *survey) cautionFor(k *concern, job orrery.Job, x *orrerypb.ExecutionRec
 	}
 	switch losses := s.cluster.Losses(x); {
 	case losses.Away != "":
-		return "wait for " + losses.Away + ", which may come back with the result; only if it cannot, retry"
+		return "wait for " + losses.Away + ", which may reconnect and report the result; " +
+			"retry only if it will not return"
 	case losses.Succeeded.Attempt != nil:
-		return fmt.Sprintf("a lost attempt has succeeded: if that was all, run orrery execution done %d; or else retry", x.GetId())
+		return fmt.Sprintf("an attempt that was declared lost has succeeded: if it did all the work, "+
+			"run orrery execution done %d; otherwise retry", x.GetId())
 	case orrery.Reason(x.GetReason()) == orrery.ReasonRestored && items.HasRows(x):
-		return fmt.Sprintf("its items may have run before the restore: mark each that has with "+
-			"orrery execution done %d --item NAME, which says how to go on; if none has, retry", x.GetId())
+		return fmt.Sprintf("its items may have run before the restore: mark each item that ran with "+
+			"orrery execution done %d --item NAME, which prints the next step; if no item ran, retry", x.GetId())
 	case orrery.Reason(x.GetReason()) == orrery.ReasonRestored:
-		return fmt.Sprintf("if it has run before the restore, run orrery execution done %d; or else retry", x.GetId())
+		return fmt.Sprintf("if it already ran before the restore, run orrery execution done %d; otherwise retry",
+			x.GetId())
 	case cautionForPods(job, x) != "":
 		return cautionForPods(job, x)
 	case endedInSilence(x):
-		return "its member went silent, and may have done the work; only if it has not, retry"
+		return "its member stopped responding, so the command may have finished; check that before you retry"
 	case x.GetProblem() != "" && len(x.GetParents()) > 0 && k.Culprit == k.Job && job.MemberOf == "":
-		return fmt.Sprintf("if the list from %s is wrong, correct that job and run orrery execution redo %d; or else retry",
+		return fmt.Sprintf("if the list from %s is wrong, correct that job and run orrery execution redo %d; "+
+			"otherwise retry",
 			x.Parents[0].Job, x.Parents[0].Execution)
 	case losses.Deleted != "":
-		return "its member was deleted, and may have done the work or still run it; only if it has not, retry"
+		return "its member was deleted, so the command may have finished or may still be running; " +
+			"check that before you retry"
 	case callCautions[orrery.Reason(x.GetReason())] == "", !work.MayHaveSentCall(x):
 		return ""
 	}
@@ -143,7 +151,7 @@ func (s *survey) cautionFor(k *concern, job orrery.Job, x *orrerypb.ExecutionRec
 		job = gateway.DefinitionOf(view)
 	}
 	if jobs.CallsWithEffect(job) {
-		return callCautions[orrery.Reason(x.GetReason())] + "; only if it has not, retry"
+		return callCautions[orrery.Reason(x.GetReason())] + "; check that before you retry"
 	}
 	return ""
 }
@@ -205,7 +213,8 @@ func (s *survey) cautionForBookings(k *concern) string {
 	if lost == nil {
 		return ""
 	}
-	return "the execution of " + api.ListNames(lost) + " was lost, and may have done the work; only if it has not, retry"
+	return "the execution of " + api.ListNames(lost) + " was lost, but may have done the work; " +
+		"check that before you retry"
 }
 
 // causeOf returns the cause as a clause, or "" if it is unknown. job and x may be missing.
@@ -225,7 +234,8 @@ func (s *survey) causeOf(k *concern, job orrery.Job, x *orrerypb.ExecutionRecord
 		}
 	case attention.Trigger:
 		if k.RefusedCalls > 0 {
-			return fmt.Sprintf("its last %d calls or more got 401, for a wrong or missing key or signature", k.RefusedCalls)
+			return fmt.Sprintf("at least the last %d calls were refused with status 401, "+
+				"because the key or signature was wrong or missing", k.RefusedCalls)
 		}
 	case attention.Stranded:
 		return whyStranded(k)
@@ -233,7 +243,7 @@ func (s *survey) causeOf(k *concern, job orrery.Job, x *orrerypb.ExecutionRecord
 		return whyDisabled(k)
 	case attention.Failed, attention.Paused:
 		if x == nil && k.Bookings > 0 {
-			return fmt.Sprintf("bookings that have failed: %d", k.Bookings)
+			return fmt.Sprintf("failed bookings: %d", k.Bookings)
 		}
 		if line := explain.FirstPodFailure(x, job); line != "" {
 			return endingOf(x) + "; " + line
@@ -243,7 +253,7 @@ func (s *survey) causeOf(k *concern, job orrery.Job, x *orrerypb.ExecutionRecord
 		if cause := endingOf(x); k.Culprit == k.Job || cause == "" {
 			return cmp.Or(k.why, cause)
 		}
-		return "it waited in vain for " + k.Culprit + ", which has failed"
+		return "it gave up waiting for " + k.Culprit + ", which has failed"
 	}
 	return k.why
 }
@@ -276,7 +286,7 @@ func (s *survey) whyLate(k *concern, job orrery.Job) string {
 	by := wire.Time(k.Late.GetByNs())
 	promise := s.finishBy(job, by) + " for " + orrery.Date(k.Late.GetDate()).String()
 	if s.now.Before(by) {
-		promise += " cannot hold"
+		promise += " cannot be met"
 	} else {
 		promise += " has passed"
 	}
@@ -294,9 +304,9 @@ func (s *survey) whyLate(k *concern, job orrery.Job) string {
 func whyStranded(k *concern) string {
 	switch {
 	case k.Execution != 0:
-		return "its run waits for " + k.Culprit + ", which has failed"
+		return "its execution waits for " + k.Culprit + ", which has failed"
 	case k.Culprit == k.Job:
-		return "its chain has ended without it"
+		return "its chain ended without running it"
 	case k.Broken == 0:
 		return "its chain stopped at " + k.Culprit + ", which has failed"
 	}
@@ -324,7 +334,7 @@ func cureOf(k *concern) api.Cure {
 	broken := api.FormatID(k.Broken)
 	switch {
 	case k.Kind == attention.Held:
-		const advice = "mark those that have run as done, and retry or dismiss the others"
+		const advice = "mark the bookings that already ran as done, and retry or dismiss the others"
 		return cure(api.CureReleaseBookings, k.Job, 0, advice, "booking", "list", k.Job, "--held")
 	case k.Kind == attention.Stuck && k.Stuck.GetBeside() > 0:
 		const advice = "cancel them all, and give the job a timeout so that they do not pile up again"
@@ -342,9 +352,9 @@ func cureOf(k *concern) api.Cure {
 	case k.Kind == attention.Secret:
 		return cureOfSecret(k)
 	case k.RefusedCalls > 0:
-		return edit("give the sender the key in the trigger's secret, or edit the trigger")
+		return edit("configure the sender with the key that is stored in the trigger's secret, or edit the trigger")
 	case k.Kind == attention.Trigger:
-		return edit("repair what it watches, or edit the trigger")
+		return edit("repair the folder or broker that the trigger watches, or edit the trigger")
 	case k.Kind == attention.Notification && k.ownWebhook:
 		return edit("repair the receiver, or edit the webhook")
 	case k.Kind == attention.Notification:
@@ -353,7 +363,8 @@ func cureOf(k *concern) api.Cure {
 	case k.Kind == attention.Unplaced:
 		return edit("start a member that can run it, or edit the job")
 	case k.Kind == attention.Waiting:
-		return inspect(k.Job, cmp.Or(k.advice, "see what holds it up, and cancel that or add capacity"))
+		return inspect(k.Job, cmp.Or(k.advice,
+			"find out what it is waiting for, then cancel the blocking execution or add capacity"))
 	case k.Repairing != 0:
 		return cure(
 			api.CureInspect, k.Culprit, k.Repairing, "a retry is under way",
@@ -376,16 +387,19 @@ func cureOf(k *concern) api.Cure {
 			broken,
 		)
 	case k.Elsewhere:
-		return inspect(k.Culprit, "check "+k.Culprit+" on its own machine; a ping that reports a success ends this")
+		return inspect(k.Culprit, "check "+k.Culprit+" on its own machine; the next ping that reports a success "+
+			"clears this problem")
 	case k.Kind == attention.Failed && k.Bookings > 0 && work.StateOf(k.Standing) != work.Done:
 		return cure(api.CureRetryBookings, k.Job, 0, "", "booking", "retry", k.Job, "--failed")
 	case k.Broken != 0 && k.isOutdated():
-		advice := "to run it and the jobs after it again, use orrery execution redo " + broken + "; or else dismiss it"
+		advice := "to run it and the jobs after it again, " +
+			"use orrery execution redo " + broken + "; otherwise dismiss it"
 		return cure(api.CureDismiss, k.Job, k.Broken, advice, "job", "dismiss", k.Job, "--execution", broken)
 	case k.Broken != 0 && isUnwanted(k.Standing):
 		return cureOfUnwanted(k)
 	case k.Broken != 0 && k.leftMembersOut():
-		return cure(api.CureRetry, k.Job, k.Broken, "once they are back, complete it", "execution", "retry", broken)
+		return cure(api.CureRetry, k.Job, k.Broken,
+			"when those members are back, retry the execution to run it on them", "execution", "retry", broken)
 	case k.Broken != 0:
 		return cureOfBroken(k)
 	case k.Culprit == k.Job && (k.Undone.GetOwed() || k.Dropped > 0):
@@ -438,7 +452,7 @@ func cautionForRenames(s *orrerypb.Standing) string {
 		return ""
 	}
 	slices.Sort(names)
-	return "an edit has replaced parameters, so check that -p gives the right value to " +
+	return "the job's parameters have been edited since, so check that -p gives the right value to " +
 		api.ListNames(slices.Compact(names))
 }
 
@@ -451,9 +465,10 @@ func isUnwanted(s *orrerypb.Standing) bool {
 // cureOfUnwanted returns the cure for a concern whose execution to repair [isUnwanted].
 func cureOfUnwanted(k *concern) api.Cure {
 	job, id := k.Culprit, k.Broken
-	advice := fmt.Sprintf("a later run has succeeded, which orrery execution retry %d may undo; unless you want that, dismiss it", id)
+	advice := fmt.Sprintf("a later execution has succeeded, and orrery execution retry %d could undo its work; "+
+		"unless you want that, dismiss the failure", id)
 	if work.StateOf(k.Standing) == work.LetGo {
-		advice = fmt.Sprintf("execution %d of %s was dismissed, so dismiss this too", id, job)
+		advice = fmt.Sprintf("execution %d of %s was dismissed, so dismiss this job's work too", id, job)
 		job, id = k.Job, cmp.Or(k.Execution, id)
 	}
 	command := shellquote.Join("orrery", "job", "dismiss", job, "--execution", api.FormatID(id))

@@ -106,7 +106,7 @@ func addResources(c *gateway.Client, s *api.Status) error {
 		i := slices.IndexFunc(u.Waiting, func(w api.Claim) bool { return w.Amount > u.Capacity })
 		if i >= 0 {
 			smallResource.report(s, definition(k, api.KindResource, name),
-				"job %s waits for %d of resource %s, whose capacity is %d",
+				"job %s needs %d units of resource %s, but its capacity is %d",
 				u.Waiting[i].Job, u.Waiting[i].Amount, name, u.Capacity)
 		}
 	}

@@ -30,11 +30,12 @@ func reportFills(s *api.Status, quotas map[string][]api.QuotaUse, full []*orrery
 			s.Warnings = append(s.Warnings, loss)
 		} else if f.GetExhausted() {
 			fullTable.report(s, subject{name: table},
-				"the cluster has %d %s, the most it keeps, and refuses more: remove some", f.GetUsed(), rowsOf(f))
+				"the cluster has %d %s, which is the maximum, and refuses new ones: remove some", f.GetUsed(),
+				rowsOf(f))
 		} else {
 			fullShare.report(s, subject{name: f.GetScope() + ":" + table, scope: f.GetScope()},
-				"scope %s has %d of the cluster's %d %s, and gets no more, "+
-					"so that other scopes find room: remove some",
+				"scope %s has %d of the cluster's %d %s, and cannot add more, because the rest is reserved for other "+
+					"scopes: remove some",
 				f.GetScope(), f.GetUsed(), f.GetLimit(), rowsOf(f))
 		}
 	}
@@ -50,7 +51,7 @@ func reportFills(s *api.Status, quotas map[string][]api.QuotaUse, full []*orrery
 				))
 			default:
 				used = append(used, fmt.Sprintf(
-					"scope %s is at its quota, with %v, and gets no more: an admin of the cluster can raise it",
+					"scope %s is at its quota, with %v, and cannot add more: an admin of the cluster can raise it",
 					scope, u,
 				))
 			}
@@ -65,11 +66,11 @@ func reportFills(s *api.Status, quotas map[string][]api.QuotaUse, full []*orrery
 
 // describeLoss says who loses what in a full table that drops rows. It returns "" for one that refuses them.
 func describeLoss(f *orrerypb.Fill) string {
-	whose := "the oldest"
+	whose := "the oldest entries"
 	if f.GetScope() != "" {
-		whose = "the oldest of scope " + f.GetScope() + ", which has most,"
+		whose = "the oldest entries of scope " + f.GetScope() + ", which has the most,"
 	} else if f.GetUsed() < f.GetLimit() {
-		whose = "the oldest that belong to no team"
+		whose = "the oldest entries that belong to no scope"
 	}
 	switch f.GetOf() {
 	case store.TableAudit:
@@ -81,11 +82,12 @@ func describeLoss(f *orrerypb.Fill) string {
 		return fmt.Sprintf("the history of executions is full, so %s are removed early, successes first: "+
 			"lower the history of busy jobs, or raise history_max_bytes", whose)
 	case store.TableNotifications:
-		return fmt.Sprintf("%d notifications wait, the most that are kept, so %s are dropped: check their receivers",
+		return fmt.Sprintf("the queue of undelivered notifications has reached its limit of %d, so %s are dropped: "+
+			"check their receivers",
 			f.GetLimit(), whose)
 	case store.TableLogins:
 		return fmt.Sprintf(
-			"the cluster has %d logins, the most it keeps, so each new one ends an older one: shorten login-lasts",
+			"the cluster has reached its limit of %d logins, so each new login ends an older one: shorten login-lasts",
 			f.GetLimit(),
 		)
 	}

@@ -12,7 +12,7 @@ import (
 
 func TestWhatIsSaidOfAFullTable(t *testing.T) {
 	for want, f := range map[string]*orrerypb.Fill{
-		"problem: the cluster has 10 tokens, the most": {
+		"problem: the cluster has 10 tokens, which is the maximum": {
 			Of:        store.TableTokens,
 			Used:      10,
 			Limit:     10,
@@ -24,23 +24,23 @@ func TestWhatIsSaidOfAFullTable(t *testing.T) {
 			Used:  9,
 			Limit: 10,
 		},
-		"warning: the audit log is full, with 10 changes, so the oldest are": {
+		"warning: the audit log is full, with 10 changes, so the oldest entries are": {
 			Of:    store.TableAudit,
 			Used:  10,
 			Limit: 10,
 		},
-		"warning: the history of executions is full, so the oldest of scope a,": {
+		"warning: the history of executions is full, so the oldest entries of scope a,": {
 			Of:    store.TableHistory,
 			Scope: "a",
 			Used:  6,
 			Limit: 10,
 		},
-		"warning: 10 notifications wait, the most that are kept, so the oldest ": {
+		"warning: the queue of undelivered notifications has reached its limit of 10, so the oldest ": {
 			Of:    store.TableNotifications,
 			Used:  6,
 			Limit: 10,
 		},
-		"warning: the cluster has 10 logins": {
+		"warning: the cluster has reached its limit of 10 logins": {
 			Of:    store.TableLogins,
 			Used:  10,
 			Limit: 10,

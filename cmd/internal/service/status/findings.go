@@ -71,7 +71,7 @@ var (
 	unsentSnapshot   = declare(topic{name: "snapshot"})
 	unsentOutput     = declare(topic{name: "output", more: "more members have output that waits to be archived"})
 	fullTable        = declare(topic{name: "full"})
-	fullShare        = declare(topic{name: "share", more: "more shares of scopes are full"})
+	fullShare        = declare(topic{name: "share", more: "more scopes have used up their share of a cluster limit"})
 
 	pausedSchedule   = declare(topic{name: "schedule-paused", kind: api.KindPause})
 	pausedWrites     = declare(topic{name: "writes-paused", kind: api.KindPause})
@@ -84,9 +84,10 @@ var (
 		name: "scope", kind: api.KindScope, more: "more scopes have no member or lack a secret",
 	})
 
-	droppedWrite  = declare(topic{name: "dropped"})
-	orphanedRun   = declare(topic{name: "orphan", kind: api.KindJob})
-	bothSides     = declare(topic{name: "both-sides", kind: api.KindJob, more: "more jobs run on both sides"})
+	droppedWrite = declare(topic{name: "dropped"})
+	orphanedRun  = declare(topic{name: "orphan", kind: api.KindJob})
+	bothSides    = declare(topic{name: "both-sides", kind: api.KindJob, more: "more jobs may be running twice, " +
+		"in the cluster and elsewhere"})
 	earlyJob      = declare(topic{name: "early", kind: api.KindJob})
 	uncountedJobs = declare(topic{name: "uncounted", kind: api.KindJob})
 )
@@ -256,7 +257,7 @@ func (r *Reporter) AcknowledgeProblem(c *gateway.Client, id string, request api.
 	if i := slices.IndexFunc(all, func(f api.Finding) bool { return f.ID == id }); i >= 0 {
 		f = all[i]
 	} else {
-		invalid = orrery.Errorf(orrery.NotFound, "no problem %q: orrery problem list shows the present ones", id)
+		invalid = orrery.Errorf(orrery.NotFound, "no problem %q: orrery problem list shows the current problems", id)
 	}
 	if request.Lasting {
 		request.For = cmp.Or(request.For, api.Duration(attention.AcknowledgedFor))

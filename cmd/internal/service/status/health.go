@@ -78,7 +78,8 @@ func (r *Reporter) Liveness() api.Health {
 func (r *Reporter) livenessOf(ctx context.Context, member string) (api.Health, error) {
 	h, err := r.peers.Liveness(ctx, member)
 	if errors.Is(err, ErrExpired) {
-		return withTrouble(h, api.TroubleCertificate, member, "other members reject its expired one"), err
+		return withTrouble(h, api.TroubleCertificate, member,
+			"the current one has expired, so other members reject it"), err
 	}
 	if h.Trouble == "" {
 		h.Trouble = troubleOfOlderRelease(h.Reason)

@@ -64,7 +64,7 @@ func (r *Reporter) addReceivers(c *gateway.Client, s *api.Status) error {
 		}
 		about := subject{name: u.Receiver, scope: u.Scope, since: u.Since}
 		if c.Sees(orrery.AllScopes) || (u.Scope != "" && c.SeesSecrets(u.Scope)) {
-			failingReceiver.report(s, about, "receiver %s does not take its alerts: %s", u.Receiver, u.Err)
+			failingReceiver.report(s, about, "receiver %s does not accept alerts: %s", u.Receiver, u.Err)
 		}
 	}
 	return nil

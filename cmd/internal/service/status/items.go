@@ -19,23 +19,23 @@ func whyItemsAreLeft(k *concern, x *orrerypb.ExecutionRecord) string {
 	p := x.GetProgress()
 	switch {
 	case k.leftMembersOut() && len(x.GetLacking()) > 0:
-		return "it has left out members that were away: " + api.ListNames(items.Lacking(x))
+		return "it did not run on members that were unavailable: " + api.ListNames(items.Lacking(x))
 	case k.leftMembersOut() && p.GetAway() == 0:
-		return "it has left out members that were away"
+		return "it did not run on members that were unavailable"
 	case k.leftMembersOut():
-		return "its roll has left out members that were away: " + nameItems(x, items.Away.Is)
+		return "its roll skipped members that were unavailable: " + nameItems(x, items.Away.Is)
 	case k.isOutdated():
-		return "it ran before a job that it needs was repaired, and has not seen the new results"
+		return "it ran before a job that it needs was repaired, so it did not get that job's new results"
 	case len(x.GetDoneElsewhere()) > 0 && items.Count(items.CurrentRows(x), isUnsettled) == 0:
-		return "other executions have done the items that it left, but no later job has run with its whole list"
+		return "other executions have completed its remaining items, but no downstream job has run with the whole list"
 	case len(x.GetDoneElsewhere()) > 0:
-		return "other executions have done some of the items that it left; not done: " + nameItems(x, isUnsettled)
+		return "other executions have completed some of its remaining items; not done: " + nameItems(x, isUnsettled)
 	case p == nil && len(x.GetOthers()) > 0 && x.Problem == "" && x.Outcome != 0:
 		return "its retry never started (" + x.Reason + "); not done: " + nameItems(x, isUnsettled)
 	case p == nil || orrery.Reason(x.GetReason()) != orrery.ReasonIncomplete:
 		return ""
 	case items.OnlyAwaits(p) && k.Culprit != k.Job:
-		return "it awaits items from " + k.Culprit + ": " + nameItems(x, items.Awaited.Is)
+		return "it is waiting for items from " + k.Culprit + ": " + nameItems(x, items.Awaited.Is)
 	}
 	return api.ProgressOf(x).Text + "; not done: " + nameItems(x, isUnsettled)
 }
@@ -46,7 +46,7 @@ func isUnsettled(s items.State) bool { return !s.Settled() }
 func cautionForValues(x *orrerypb.ExecutionRecord) string {
 	isRejectedRetry := x.GetRepairs() != 0 && x.RepairedBy == 0 && x.Approval.GetRejected()
 	if isRejectedRetry && x.Given != nil && x.SharedGiven == nil { // from before state 9
-		return "its rejected retry hands on its values: give others with -p when you retry"
+		return "the next retry inherits the parameter values of the rejected retry: pass -p to change them"
 	}
 	return ""
 }

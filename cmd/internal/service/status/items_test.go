@@ -10,8 +10,8 @@ import (
 
 func TestACauseNamesTheItemsThatAreLeft(t *testing.T) {
 	for state, want := range map[items.State]string{
-		items.Awaited: "it awaits items from extract: b",
-		items.Away:    "its roll has left out members that were away: b",
+		items.Awaited: "it is waiting for items from extract: b",
+		items.Away:    "its roll skipped members that were unavailable: b",
 		items.Failed:  "1 of 2 items done or skipped, 1 left for a retry; not done: b",
 	} {
 		x := &orrerypb.ExecutionRecord{

@@ -68,7 +68,7 @@ func addOrphans(c *gateway.Client, s *api.Status) error {
 	}
 	if more := len(all) - maxItems; more > 0 {
 		orphanedRun.report(s, subject{},
-			"at least %d more executions may still run on machines that have lost their names",
+			"at least %d more executions may still run on machines whose member name another machine has taken",
 			more)
 	}
 	return err
@@ -80,8 +80,8 @@ func addBothSides(c *gateway.Client, s *api.Status) error {
 	for _, job := range count.GetBothSides() {
 		view, _ := c.PeekJob(job) // the job may be gone
 		bothSides.report(s, subject{name: job, scope: view.GetState().GetScope()},
-			"job %s runs on both sides: members run it, "+
-				"and it was pinged within the last day. Remove it from its old machine, or the pings from its command", job)
+			"job %s may be running twice: the cluster runs it, and it also received a ping within the last day. "+
+				"Remove the job from its old machine, or remove the pings from its command", job)
 	}
 	return err
 }
@@ -105,7 +105,7 @@ func addEarly(c *gateway.Client, s *api.Status) error {
 			s.Early = append(s.Early, api.EarlyJob{Job: job.GetName(), FirstDue: from, LastDue: to})
 			about := subject{name: job.GetName(), scope: job.GetScope()}
 			report(to.After(now), about, fmt.Sprintf("job %s ran early for %s because the cluster's time was ahead, "+
-				"and does not repeat that by itself: to repeat it, run orrery job rerun-early %[1]s",
+				"and is not repeated automatically: to repeat it, run orrery job rerun-early %[1]s",
 				job.GetName(), explain.DueTimes(from, to)))
 		}
 	}

@@ -32,7 +32,7 @@ func (r *Reporter) addMembers(
 		if m.Foreign {
 			foreignServer.report(s, about,
 				"server %s belongs to another cluster: to make it join this one, start it with an empty data-dir"+
-					", and keep the old one for its jobs", m.Name)
+					", and keep the old data-dir, which contains the other cluster's jobs", m.Name)
 			continue
 		}
 		s.Members++
@@ -113,8 +113,8 @@ func checkQuorum(s *api.Status, servers map[string]bool, full, out []string) {
 		noQuorum.report(s, subject{}, "nothing is being scheduled until a majority of the servers can write")
 	case len(full) > 0 && without(full) <= half && s.Leader != "":
 		quorumAtRisk.report(s, subject{},
-			"scheduling will stop when the logs of the servers that cannot write are full: "+
-				"free some space on their disks")
+			"some servers cannot write to their disks, and scheduling will stop when their raft logs are full: "+
+				"free some disk space")
 	}
 }
 
@@ -155,7 +155,7 @@ func checkMemory(s *api.Status, members []api.Member, health []api.Health) {
 			advice += ", or lower the cluster's history_max_bytes"
 		}
 		shortOfMemory.report(s, subject{name: m.Name},
-			"the agent on %s uses %d of the %d MiB of memory that it can have, and is killed if it needs more: %s",
+			"the agent on %s uses %d of the %d MiB of memory available to it, and will be killed if it needs more: %s",
 			m.Name, use.Used>>20, use.Limit>>20, advice)
 	}
 }

@@ -40,8 +40,8 @@ func (r *Reporter) checkArchiveAccess(s *api.Status, members []api.Member, healt
 	awayHere := r.member.Standing().ArchiveError != "" // addOutbox reports that, with the cause
 	for i, m := range members {
 		if health[i].OtherCredentials {
-			s.Warnings = append(s.Warnings, m.Name+" uses other credentials for the archive than its AWS variables or "+
-				"files ask for: repeat orrery archive set to see the cause")
+			s.Warnings = append(s.Warnings, m.Name+" does not access the archive with the credentials that its AWS "+
+				"variables or files specify: run orrery archive set again to see the cause")
 		}
 		if health[i].ArchiveAway && !awayHere {
 			failingArchive.report(s, subject{name: m.Name},
@@ -57,25 +57,26 @@ func reportOutbox(s *api.Status, state *orrerypb.ArchiveState, seesAll bool, now
 	case a.Error == "":
 	case seesAll:
 		failingArchive.report(s, subject{since: a.FailingSince},
-			"the archive %s cannot be written, since %s ago: %s; jobs still run, "+
-				"and %d executions and audit entries wait (%d %% of the limit)",
+			"the archive %s cannot be written (failing for %s): %s; jobs still run, "+
+				"and %d executions and audit entries wait to be archived (%d %% of the limit)",
 			a.URL, api.Ago(a.FailingSince, now), a.Error, a.Waiting, 100*a.WaitingBytes/store.ArchiveOutboxBytes)
 	default:
 		failingArchive.report(s, subject{since: a.FailingSince},
-			"the archive cannot be written, since %s ago; jobs still run, and their history waits",
+			"the archive cannot be written (failing for %s); jobs still run, and their history waits to be archived",
 			api.Ago(a.FailingSince, now))
 	}
 	if at := wire.Time(state.GetBehindNs()); state.GetRecovered() || now.Sub(at) < rollbackReportedFor {
 		rolledBack.report(s, subject{},
 			"the state may have lost changes in a recovery or rollback: work may run again or be skipped, "+
-				"and revoked access may be back; check the latest runs, and orrery audit")
+				"and revoked access may be back; check the latest executions, and orrery audit")
 	}
 	if d := a.Dropped; d != nil && now.Sub(wire.Time(state.DroppedNs)) < gapReportedFor {
 		lost := "executions or audit entries"
 		if seesAll {
 			lost = fmt.Sprintf("%d executions and %d audit entries", d.Executions, d.AuditEntries)
 		}
-		s.Warnings = append(s.Warnings, fmt.Sprintf("the archive lacks %s from %s to %s: too many waited to be written",
+		s.Warnings = append(s.Warnings, fmt.Sprintf("the archive lacks %s from %s to %s: "+
+			"they were dropped because too many were waiting to be archived",
 			lost, d.From.UTC().Format(time.RFC3339), d.To.UTC().Format(time.RFC3339)))
 	}
 }

@@ -32,7 +32,7 @@ func TestOnlyReadersOfTheClusterLearnWhereTheArchiveFails(t *testing.T) {
 		return strings.Join(s.Problems, "\n") + "|" + strings.Join(s.Warnings, "\n")
 	}
 	for _, want := range []string{
-		"s3://zebra cannot be written, since 20m ago: zebra is full",
+		"s3://zebra cannot be written (failing for 20m): zebra is full",
 		"50 %",
 		"|the archive lacks 4711 executions",
 		"from 2027-03-03T",

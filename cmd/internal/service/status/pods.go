@@ -103,9 +103,9 @@ func (s *survey) waitingPods(claims []podwait.Claim, only string) (all []*concer
 // adviceForWait returns what to do about an execution that waits for Kubernetes. Its pod may be running all the same.
 func adviceForWait(x *orrerypb.ExecutionRecord) string {
 	if x.GetCancelling() != "" {
-		return "it is being cancelled, but its pod may still run: fix the cause, and wait for its end"
+		return "it is being cancelled, but its pod may still run: fix the cause, and wait until the execution has ended"
 	}
-	return "fix the cause, and it continues; if you cancel it instead, wait for its end, " +
+	return "fix the cause, and the execution continues; if you cancel it instead, wait until it has ended, " +
 		"and retry only if its pod has not done the work"
 }
 
@@ -195,7 +195,7 @@ func checkPodAccess(s *api.Status, members []api.Member, health []api.Health) {
 }
 
 const cureForPodAccess = "check kubernetes-namespace, the Role and the connection to Kubernetes; " +
-	"until then it gets pods only if no other member can"
+	"until then, such a member is given pods only if no other member can run them"
 
 // cautionForPods returns what to consider before an execution is retried whose pod nobody has seen end, or "".
 func cautionForPods(job orrery.Job, x *orrerypb.ExecutionRecord) string {
@@ -206,6 +206,6 @@ func cautionForPods(job orrery.Job, x *orrerypb.ExecutionRecord) string {
 	if !jobs.RunsPods(&job) || job.Name != x.GetJobName() || !slices.ContainsFunc(x.GetSlots(), unseen) {
 		return ""
 	}
-	return "its pod may have done the work, or still run: see " + explain.ListPods +
-		" and what the job writes; only if neither, retry"
+	return "its pod may have finished or may still be running: check " + explain.ListPods +
+		" and the data that the job writes before you retry"
 }

@@ -10,7 +10,7 @@ import (
 
 func TestAdviceForAWaitingPodRunsNoWorkTwice(t *testing.T) {
 	waiting := adviceForWait(&orrerypb.ExecutionRecord{})
-	if !strings.Contains(waiting, "wait for its end, and retry only if") {
+	if !strings.Contains(waiting, "wait until it has ended, and retry only if") {
 		t.Errorf("waiting: %s", waiting)
 	}
 	cancelled := adviceForWait(&orrerypb.ExecutionRecord{Cancelling: string(orrery.ReasonUser)})

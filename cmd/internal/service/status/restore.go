@@ -22,10 +22,10 @@ var lostChanges = declare(topic{name: "restore-changes"})
 func (s *survey) adviceForHeld(k *concern) string {
 	switch settings, _ := s.c.Settings(); { // without them, the usual advice holds
 	case settings.Restored.GetUnread().GetHoldsKeys():
-		return "wait until the archive is read, which settles most of them"
+		return "wait until the archive has been read, which resolves most of these bookings"
 	case restore.HasChanged(settings.Restored, k.Job):
-		return "the lost cluster has changed or deleted the job since the snapshot: repeat that first; " +
-			"then mark those that have run as done, and retry or dismiss the others"
+		return "the job was changed or deleted after the snapshot was taken: repeat that change first; " +
+			"then mark the bookings that already ran as done, and retry or dismiss the others"
 	}
 	return ""
 }
@@ -62,17 +62,19 @@ func reportRestore(s *api.Status, settings gateway.Settings, seesAll bool) {
 			what = strings.Join(changed, ", ")
 		}
 		lostChanges.report(s, subject{since: learned},
-			"the restore lacks changes that the lost cluster has made to %s: repeat those that orrery audit shows, "+
+			"the restored state lacks changes that were made to %s after the snapshot: "+
+				"repeat the changes that orrery audit shows, "+
 				"and book the work of new jobs again; then run orrery problem acknowledge %s", what, lostChanges.name)
 	}
 	if unread := settings.Restored.GetUnread(); unread != nil {
 		newKeys := "a repeated request or webhook runs again"
 		if unread.HoldsKeys {
-			newKeys = "bookings and requests with a new key wait"
+			newKeys = "bookings and requests with a new key are held"
 		}
 		unreadArchive.report(s, about,
-			"%s could not be read during the restore, and Orrery keeps trying: until then, listed work may have been "+
-				"done, %s, and revoked access may work; if it is gone for good, run orrery archive delete",
+			"%s could not be read during the restore, and Orrery keeps trying: until then, "+
+				"work that is listed as unfinished may already be done, %s, and revoked access may still work; "+
+				"if the archive is gone for good, run orrery archive delete",
 			named(unread.GetLocation().GetUrl()), newKeys)
 	}
 }

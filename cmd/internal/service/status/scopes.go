@@ -25,8 +25,8 @@ func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
 	reports := r.member.Standing().Reports
 	for _, m := range gateway.WithoutRemote(c.Candidates()) {
 		if reports[m.Member].NoParams && len(k.ScopeNames()) > 0 {
-			older = append(older, fmt.Sprintf("member %s has a release without scopes, "+
-				"so it takes none of their jobs, and may show them to its callers: upgrade it", m.Member))
+			older = append(older, fmt.Sprintf("member %s runs a release that does not support scopes, "+
+				"so it runs no job of a scope, and may show such jobs to any of its API clients: upgrade it", m.Member))
 		}
 	}
 	users, members := map[string]*orrery.Scope{}, c.Candidates()

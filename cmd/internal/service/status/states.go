@@ -23,8 +23,9 @@ func checkStates(s *api.Status, members []api.Member, health []api.Health) {
 		switch {
 		case c.Diverged != 0:
 			diverged.report(s, subject{name: m.Name},
-				"the state of server %s has diverged, as found at log index %d: "+
-					"it neither answers from it nor leads, and %s", m.Name, c.Diverged, describeRebuild(c))
+				"the state of server %s has diverged (detected at log index %d): "+
+					"the server does not answer from this state or act as leader, and %s", m.Name, c.Diverged,
+				describeRebuild(c))
 		case len(c.Kept) > 0:
 			rebuilt.report(s, subject{name: m.Name},
 				"the state of server %s had diverged and was rebuilt: please report it; "+
@@ -39,7 +40,7 @@ func checkStates(s *api.Status, members []api.Member, health []api.Health) {
 func describeRebuild(c *api.Comparison) string {
 	switch {
 	case c.States != nil:
-		return "waits for a majority or your choice"
+		return "waits until a majority agrees on a state, or you choose one"
 	case c.RebuildError != "":
 		return "cannot be rebuilt yet: " + c.RebuildError
 	}

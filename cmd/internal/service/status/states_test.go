@@ -17,7 +17,7 @@ func TestStatusNamesStatesThatDiffer(t *testing.T) {
 		"diverged": {
 			nil,
 			&api.Comparison{Diverged: 7},
-			[]string{"server s2 has diverged, as found at log index 7: it neither answers from it nor leads, " +
+			[]string{"server s2 has diverged (detected at log index 7): the server does not answer from this state or act as leader, " +
 				"and is being rebuilt"},
 		},
 		"no rebuild": {
@@ -43,7 +43,7 @@ func TestStatusNamesStatesThatDiffer(t *testing.T) {
 		},
 		"one is down": {
 			&api.Comparison{States: pair, Silent: []string{"s3"}, Diverged: 7}, nil,
-			[]string{"s1 (jobs: 0), s2; bring back s3, or compare", "waits for a majority or your choice"},
+			[]string{"s1 (jobs: 0), s2; bring back s3, or compare", "waits until a majority agrees on a state, or you choose one"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -53,7 +53,7 @@ func (r *Reporter) addSuspects(c *gateway.Client, s *api.Status) error {
 			lacking = append(lacking, "job "+j.job.Name+" "+lack.String())
 		default:
 			lacking = append(lacking, "job "+j.job.Name+" uses a variable of the agent that jobs do not inherit: "+
-				"the status names it to callers with the role write")
+				"users with the role write can see its name in the status")
 		}
 		if intrusion := k.Intrusion(&j.job, members); intrusion != "" {
 			intruding = append(intruding, "job "+j.job.Name+" "+intrusion)
@@ -63,17 +63,20 @@ func (r *Reporter) addSuspects(c *gateway.Client, s *api.Status) error {
 		}
 		for _, change := range j.changes {
 			changed = append(changed,
-				"job "+j.job.Name+" was stored before release 1.0.0: "+change+"; its next change ends this warning")
+				"job "+j.job.Name+" was stored before release 1.0.0: "+change+"; "+
+					"this warning ends when the job is next changed")
 		}
 	}
-	s.Warnings = append(s.Warnings, firstOf(intruding, "%d more jobs without a defined scope run as the user of "+
-		"one: orrery job export | orrery job plan -f - names all")...)
+	s.Warnings = append(s.Warnings, firstOf(intruding, "%d more jobs have no defined scope, "+
+		"but run as a scope's user: to list all, run orrery job export | orrery job plan -f -")...)
 	s.Warnings = append(s.Warnings, firstOf(
 		lacking,
-		"%d more jobs use variables that they do not inherit: orrery job export | orrery job plan -f - names all",
+		"%d more jobs use variables that they do not inherit: to list all, "+
+			"run orrery job export | orrery job plan -f -",
 	)...)
 	s.Warnings = append(s.Warnings, firstOf(
-		moved, "%d more jobs have due times that depend on their rules: orrery job export shows the key rules",
+		moved, "%d more jobs have due times that depend on the rules of an earlier release: "+
+			"see the key rules in orrery job export",
 	)...)
 	s.Warnings = append(s.Warnings,
 		firstOf(changed, "%d more such warnings about jobs that were stored before release 1.0.0")...)
@@ -138,7 +141,7 @@ func findSuspects(c *gateway.Client) (found []suspect, reuse bool, err error) {
 		i := slices.IndexFunc(job.Needs, func(n orrery.Need) bool { return onFailure(n) && deadlines[n.Job] })
 		if i >= 0 {
 			const change = "it no longer runs when a job that it needs misses its start_deadline, " +
-				"which is a skip now; on: always includes that"
+				"because that now counts as skipped; to run it in that case too, set on: always"
 			found = append(found, suspect{job: job, changes: []string{change}})
 		}
 	}
@@ -189,7 +192,8 @@ func describeDates(j orrery.Job, moved bool, cfg orrery.ClusterConfig, now time.
 	other.Rules = schedule.CurrentRules
 	other.Former = jobs.Replacing(other, j, cfg, now)
 	if is, would, differs := jobs.FirstMove(j, other, cfg, now); differs {
-		return fmt.Sprintf("counts W by the rules %d of an earlier release, not in the month of the execution's date: "+
+		return fmt.Sprintf("counts working days (W) as an earlier release did (rules: %d), "+
+			"not in the month of the execution's date: "+
 			"rules: 8 corrects that, and moves the execution of %s to %s", j.Rules, is, would)
 	}
 	return ""

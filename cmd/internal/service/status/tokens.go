@@ -26,11 +26,11 @@ func endingTokens(tokens []api.Token, now time.Time) (warnings []string) {
 			continue
 		case left <= 0:
 			verb = "expired"
-			cure = "its workers can neither return nor be replaced; delete it, or " + cure
+			cure = "its forgotten workers cannot rejoin, and no new ones can join; delete it, or " + cure
 		case t.ForgetAfter != 0:
-			cure = "after that, no worker that it forgets can return or be replaced; " + cure
+			cure = "after that, its forgotten workers cannot rejoin, and no new ones can join; " + cure
 		case t.Role == api.RoleWorker:
-			cure = "its workers stay, and only new ones need a successor:"
+			cure = "admitted workers are not affected; to admit new ones, create its successor with"
 		}
 		warnings = append(warnings, fmt.Sprintf("token %s of scope %s %s on %s: %s %s",
 			t.Name, t.Scope, verb, t.ExpiresAt.Format(time.DateOnly), cure, t.SuccessorCommand(now)))

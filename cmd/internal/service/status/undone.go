@@ -111,9 +111,10 @@ func assignments(params map[string]string) (all []string) {
 func whyForgotten(k *concern) string {
 	switch work := k.GetUndone(); {
 	case k.Dropped > 0:
-		return fmt.Sprintf("%d older runs have left work undone, too many to list", k.Dropped)
+		return fmt.Sprintf("%d older executions have left work undone, too many to list", k.Dropped)
 	case work.GetReason() != "" && k.Execution == 0:
-		return fmt.Sprintf("execution %d ended with the reason %s, and has left the history", work.Execution, work.Reason)
+		return fmt.Sprintf("execution %d ended with the reason %s, and is no longer in the history", work.Execution,
+			work.Reason)
 	}
 	return ""
 }
@@ -125,11 +126,12 @@ func cureWithoutRepair(k *concern) api.Cure {
 	cure, command := api.Cure{Action: api.CureDismiss, Job: k.Job}, []string{"orrery", "job", "dismiss", k.Job}
 	switch {
 	case work == nil:
-		cure.Advice = "find them with orrery execution list, and retry them and the listed ones; then dismiss the rest"
+		cure.Advice = "find them with orrery execution list, and retry them as well as the executions listed here; " +
+			"then dismiss the rest"
 	case canRunAgain(work) && !k.leftMembersOut(): // a new run would repeat the work of the other members
 		cure = api.Cure{Action: api.CureRun, Job: k.Job, Date: date, Params: shownParams(work.Values)}
 		if !work.Missed {
-			cure.Advice = "it can only start over, also with the parts that have succeeded"
+			cure.Advice = "it can only be run again from the start, which repeats the parts that succeeded"
 		}
 		command = []string{"orrery", "job", "run", k.Job, "--date", date}
 		for _, value := range assignments(cure.Params) {
@@ -145,7 +147,7 @@ func cureWithoutRepair(k *concern) api.Cure {
 	}
 	if work.GetBooking() != "" && !work.Chained {
 		retry := shellquote.Join("orrery", "booking", "retry", k.Job, work.Booking)
-		cure.Advice = "run " + retry + "; if the booking is forgotten, " + cure.Advice
+		cure.Advice = "run " + retry + "; if the booking is no longer kept, " + cure.Advice
 	}
 	cure.Command = shellquote.Join(command...)
 	return cure
@@ -166,7 +168,7 @@ func whyDisabled(k *concern) string {
 		return "its chain stops at " + k.Culprit + ", which is disabled"
 	}
 	shown := min(len(k.Behind), maxItems)
-	cause := "its chain stops there, and does not reach " + strings.Join(k.Behind[:shown], ", ")
+	cause := "its chain stops at this job, and does not reach " + strings.Join(k.Behind[:shown], ", ")
 	if more := len(k.Behind) - shown; more > 0 {
 		cause += fmt.Sprintf(" and %d more", more)
 	}

@@ -25,12 +25,14 @@ func checkOutput(s *api.Status, members []api.Member, health []api.Health) {
 		}
 		if time.Duration(u.Waited) >= outputPatience {
 			unsentOutput.report(s, subject{name: m.Name},
-				"output has waited on %s for %s to be archived (attempts: %d): its log has the cause",
+				"output has waited on %s for %s to be archived (attempts affected: %d): "+
+					"its log has the cause",
 				m.Name, api.Ago(time.Time{}, time.Time{}.Add(time.Duration(u.Waited))), u.Waiting)
 		}
 		if u.Dropped > 0 {
-			dropped = append(dropped, fmt.Sprintf("%s has dropped output before it was archived (attempts: %d): "+
-				"its log has the cause; for a full spool, raise its spool-max-bytes or spool-max-age", m.Name, u.Dropped))
+			dropped = append(dropped, fmt.Sprintf("%s has dropped output before it was archived (attempts affected: "+
+				"%d): its log has the cause; if its spool is full, raise its spool-max-bytes or spool-max-age",
+				m.Name, u.Dropped))
 		}
 	}
 	s.Warnings = append(s.Warnings, first(dropped)...)
@@ -50,7 +52,8 @@ func reportGivenUp(c *gateway.Client, s *api.Status, all []*orrerypb.UnsentOutpu
 		worker := api.Member{Remote: &api.RemoteWorker{Scope: u.Scope}}
 		if time.Since(wire.Time(u.AtNs)) < givenUpReportedFor && c.SeesMember(worker) {
 			lines = append(lines, fmt.Sprintf("%s shut down before it had sent its output to the archive "+
-				"(attempts: %d): that is lost; on a slow line, raise stop-timeout", u.Member, u.Attempts))
+				"(attempts affected: %d): that output is lost; on a slow connection, raise stop-timeout", u.Member,
+				u.Attempts))
 		}
 	}
 	s.Warnings = append(s.Warnings, first(lines)...)

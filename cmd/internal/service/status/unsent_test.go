@@ -18,11 +18,11 @@ func TestUnsentOutput(t *testing.T) {
 		"a short wait": {unsent: &api.UnsentOutput{Waiting: 3, Waited: api.Duration(14 * time.Minute)}},
 		"a long wait": {
 			unsent:  &api.UnsentOutput{Waiting: 3, Waited: api.Duration(80 * time.Minute)},
-			problem: "output has waited on w1 for 1h20m to be archived (attempts: 3)",
+			problem: "output has waited on w1 for 1h20m to be archived (attempts affected: 3)",
 		},
 		"it is dropped": {
 			unsent:  &api.UnsentOutput{Dropped: 2},
-			warning: "w1 has dropped output before it was archived (attempts: 2)",
+			warning: "w1 has dropped output before it was archived (attempts affected: 2)",
 		},
 	} {
 		var s api.Status

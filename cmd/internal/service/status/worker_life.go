@@ -38,7 +38,7 @@ func reportAbsence(s *api.Status, m api.Member, hasPods bool, now time.Time) {
 		facts += "; its started pods continue"
 	}
 	if w.ForgetAfter != 0 {
-		facts += "; it is not forgotten while it has an open attempt"
+		facts += "; forget_after does not remove it while it has an unfinished attempt"
 	}
 	absentWorker.report(s, subject{name: m.Name, scope: w.Scope, since: w.AwaySince},
 		"remote worker %s is not connected: check its agent, whose log has the cause%s; "+
@@ -75,12 +75,13 @@ func warnOfCertificates(s *api.Status, members []api.Member, now time.Time) {
 	for _, m := range ending {
 		name := m.Name
 		if m.Status != api.MemberAlive {
-			name += " (as of its last link)"
+			name += " (as of its last connection)"
 		}
 		names = append(names, name)
 	}
-	s.Warnings = append(s.Warnings, fmt.Sprintf("remote workers that cannot connect again once a certificate has "+
-		"expired, the first on %s: %s; renew the one at their connect address, or in their connect-ca-file",
+	s.Warnings = append(s.Warnings, fmt.Sprintf("a certificate that remote workers need in order to reconnect "+
+		"expires on %s (the earliest date); affected workers: %s; renew the certificate at their connect address, "+
+		"or in their connect-ca-file",
 		ending[0].Remote.CertificateExpires.UTC().Format(time.DateOnly), api.ListNames(names)))
 }
 

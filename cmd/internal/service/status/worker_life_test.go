@@ -25,8 +25,8 @@ func TestWhatAStatusSaysAboutTheLifeOfAWorker(t *testing.T) {
 		"overslept":       {&record{AwaySinceNs: now - 15*hour, AwayUpToNs: 14 * hour}, "than the expected 14h", ""},
 		"drained":         {&record{AwaySinceNs: now - 99*day, Drained: true}, "", "drained"},
 		"to be forgotten": {&record{AwaySinceNs: now - hour, ForgetAfterNs: day}, "", ""},
-		"not forgotten":   {&record{AwaySinceNs: now - day, ForgetAfterNs: hour}, "open attempt", ""},
-		"expiring":        {&record{TrustEndsNs: now + 29*day}, "", "once a certificate has expired"},
+		"not forgotten":   {&record{AwaySinceNs: now - day, ForgetAfterNs: hour}, "unfinished attempt", ""},
+		"expiring":        {&record{TrustEndsNs: now + 29*day}, "", "need in order to reconnect expires on"},
 		"locked out":      {&record{AwaySinceNs: now - hour, TrustEndsNs: now - day}, "expired on", "renew"},
 		"copied":          {&record{Copy: copied}, "from 192.0.2.1 and from 192.0.2.2", ""},
 	} {

@@ -32,7 +32,7 @@ var troubles = []struct {
 	{func(h api.Health) bool { return h.Memory != nil }, "remote workers that are near their memory limit: %s; raise it"},
 	{
 		func(h api.Health) bool { return h.LinkAtRisk },
-		"remote workers that may be unable to connect again: %s; orrery health there has the cause",
+		"remote workers that may be unable to reconnect: %s; run orrery health on them to see the cause",
 	},
 	{
 		func(h api.Health) bool { return h.Unsent != nil && time.Duration(h.Unsent.Waited) >= outputPatience },
@@ -123,7 +123,8 @@ func addWorkers(s *api.Status, members []api.Member, complaints []complaint, wit
 // describeAbsent returns one sentence about several remote workers that are not connected.
 func describeAbsent(names []string) string {
 	return "remote workers " + api.ListNames(names) + " are not connected: check their agents, " +
-		"whose logs have the cause, and the address in their connect; " +
-		"orrery member list shows since when; if one is gone for good, run orrery member delete NAME, " +
+		"whose logs have the cause, and their connect address; " +
+		"orrery member list shows how long they have been away; " +
+		"if one is gone for good, run orrery member delete NAME, " +
 		"but see its entry in orrery problem list first"
 }
