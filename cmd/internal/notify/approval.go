@@ -49,7 +49,7 @@ func questionOf(record *orrerypb.ExecutionRecord) string {
 		text += " It was started by " + oneLine(who, maxOrigin) + "."
 	}
 	if record.GetRepairs() != 0 {
-		text += fmt.Sprintf(" It repeats what execution %d has not done.", record.GetRepairs())
+		text += fmt.Sprintf(" It retries the unfinished work of execution %d.", record.GetRepairs())
 	}
 	if record.GetOwnDate() {
 		text += " It is for " + orrery.Date(record.GetDate()).String() + "."

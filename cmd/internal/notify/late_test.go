@@ -13,8 +13,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-const lateText = "Its run for 2026-01-02 has to end by 2026-01-02 07:00:00Z, but is expected at 2026-01-02 07:40:00Z or later. " +
-	"It is held up by import: import → dump → backup. Too few runs are known to allow any time for dump."
+const lateText = "Its execution for 2026-01-02 has to end by 2026-01-02 07:00:00Z, but is expected at 2026-01-02 07:40:00Z or later. " +
+	"It is held up by import: import → dump → backup. The estimate includes no time for dump, because too few executions are known."
 
 // late returns the notification that backup will not finish by 07:00.
 func late(id uint64) *orrerypb.Notification {
@@ -86,7 +86,7 @@ func TestLateIsMailed(t *testing.T) {
 	if done := h.notify(n); done.Err != "" || len(server.Letters()) != 1 {
 		t.Fatalf("%+v, received %v", done, server.Letters())
 	}
-	const want = "backup will not finish in time\n\nIts run for 2026-01-02 has to end by 2026-01-02 07:00:00Z, but will not end unless import is run again. " +
+	const want = "backup will not finish in time\n\nIts execution for 2026-01-02 has to end by 2026-01-02 07:00:00Z, but will not end unless import is run again. " +
 		"It is held up by import: import → dump → backup.\n\nhttps://orrery.example.org/ui/#/jobs/backup\n"
 	if l := server.Letters()[0]; l.Subject != "Late backup execution report" || l.Text != want {
 		t.Errorf("subject %q, text\n%s", l.Subject, l.Text)

@@ -41,7 +41,7 @@ func (n news) describe(change incident.Change) message {
 	var status string
 	switch {
 	case change.Event == incident.Merged:
-		status = "orrery status now lists it below its cause"
+		status = "orrery status now lists it under the problem that caused it"
 	case change.Told == nil:
 		status = "orrery status no longer lists it"
 	default:

@@ -170,7 +170,7 @@ func whySlow(w *orrerypb.Watch) string {
 
 // whyLate says when a job is expected to end, and what holds it up.
 func whyLate(n orrery.Notice, f *orrerypb.Forecast) string {
-	text := fmt.Sprintf("Its run for %s has to end by %s, ", n.Date, formatTime(f.GetByNs()))
+	text := fmt.Sprintf("Its execution for %s has to end by %s, ", n.Date, formatTime(f.GetByNs()))
 	switch {
 	case f.GetExpectedNs() == 0:
 		text += "but will not end unless " + n.Culprit + " is run again."
@@ -183,7 +183,8 @@ func whyLate(n orrery.Notice, f *orrerypb.Forecast) string {
 		text += fmt.Sprintf(" It is held up by %s: %s.", n.Culprit, n.Path)
 	}
 	if unknown := f.GetUnmeasured(); len(unknown) > 0 {
-		text += " Too few runs are known to allow any time for " + strings.Join(unknown, ", ") + "."
+		text += " The estimate includes no time for " + strings.Join(unknown, ", ") + ", " +
+			"because too few executions are known."
 	}
 	return text
 }

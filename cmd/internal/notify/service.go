@@ -113,7 +113,7 @@ func serviceNamed(name string) (Service, error) {
 	case kind == nil:
 		return Service{}, fmt.Errorf("expected a line that begins with one of %s", strings.Join(ServiceNames(), ", "))
 	case wantsIncidents && (kind.pings || name == heartbeatService):
-		return Service{}, fmt.Errorf("%s gets no incidents: expected a chat, mail or webhook", name)
+		return Service{}, fmt.Errorf("%s cannot receive incidents: expected a chat service, mail or webhook", name)
 	default:
 		return Service{Name: name, kind: kind, incidents: wantsIncidents || !kind.takesEvents()}, nil
 	}
@@ -163,7 +163,8 @@ func parseService(fields []string, secrets bool) (Service, error) {
 	}
 	switch {
 	case secrets && s.Name == heartbeatService:
-		return Service{}, fmt.Errorf("%s: it is about the whole cluster; expected it among the cluster's receivers", s.Name)
+		return Service{}, fmt.Errorf("%s: this service monitors the whole cluster, so it cannot be set for a scope; "+
+			"add it to the cluster's receivers", s.Name)
 	case !secrets && secretName(s.url)+secretName(s.key) != "":
 		return Service{}, fmt.Errorf("%s: only a scope can refer to a secret; expected the value itself", s.Name)
 	case !isHTTP(s.url) && secretName(s.url) == "":
