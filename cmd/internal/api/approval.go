@@ -74,26 +74,26 @@ func fromApproval(w orrery.Approval) *ApprovalRule {
 
 // Approval is the question whether an execution may start, and its answer.
 type Approval struct {
-	State        string    `json:"state" enum:"waiting,approved,rejected,expired,withdrawn" doc:"withdrawn: the execution has ended otherwise, without an answer"`
-	Role         string    `json:"role" enum:"run,write,admin" doc:"that an answer needs"`
+	State        string    `json:"state" enum:"waiting,approved,rejected,expired,withdrawn" doc:"withdrawn: the execution ended before anybody approved or rejected it"`
+	Role         string    `json:"role" enum:"run,write,admin" doc:"the role that is needed to approve or reject"`
 	SecondPerson bool      `json:"second_person,omitempty"`
 	Barred       []string  `json:"barred,omitempty" doc:"with second_person: who cannot approve"`
 	AskedAt      time.Time `json:"asked_at"`
-	Until        time.Time `json:"until" doc:"when the question expires"`
-	Digest       string    `json:"digest" doc:"of what is approved; send it with the answer"`
-	AskedAgain   int       `json:"asked_again,omitempty" doc:"how often a change has renewed the question"`
-	Items        []string  `json:"items,omitempty" doc:"the first of those that it would run; the execution's list of items has all, with their values"`
+	Until        time.Time `json:"until" doc:"when the request for approval expires"`
+	Digest       string    `json:"digest" doc:"digest of what would run; send it when you approve or reject"`
+	AskedAgain   int       `json:"asked_again,omitempty" doc:"how often approval was requested again because of a change"`
+	Items        []string  `json:"items,omitempty" doc:"the first of the items that the execution would run; its list of items has all of them, with their values"`
 	ItemCount    int       `json:"item_count,omitempty"`
 
-	By   string    `json:"by,omitempty" doc:"who has answered"`
+	By   string    `json:"by,omitempty" doc:"who approved or rejected the execution"`
 	At   time.Time `json:"at,omitzero" doc:"time of the answer"`
 	Note string    `json:"note,omitempty"`
 
-	CannotApprove string `json:"cannot_approve,omitempty" doc:"why the caller may not; only for a single execution that waits"`
+	CannotApprove string `json:"cannot_approve,omitempty" doc:"why the caller may not approve; only when a single waiting execution is requested"`
 	CannotReject  string `json:"cannot_reject,omitempty" doc:"likewise"`
 
-	Cautions       []string          `json:"cautions,omitempty" doc:"other executions of the job that are newer or have the same values, in a sentence each; likewise"`
-	ExecutorConfig map[string]string `json:"executor_config,omitempty" doc:"what would run, with the arguments of the command; likewise, and only for a caller who may approve but not write the job"`
+	Cautions       []string          `json:"cautions,omitempty" doc:"other executions of the job that are newer or have the same values, in a sentence each; only when a single waiting execution is requested"`
+	ExecutorConfig map[string]string `json:"executor_config,omitempty" doc:"what would run, with the arguments of the command; only when a single waiting execution is requested, and only for a caller who may approve but not write the job"`
 }
 
 // ApprovalOf returns the approval of an execution, or nil if it has not asked for one.
@@ -126,6 +126,6 @@ func (x *Execution) AwaitsApproval() bool {
 
 // Decision is the request to approve or reject an execution.
 type Decision struct {
-	Note   string `json:"note,omitempty" doc:"for the execution and the audit log; at most 500 bytes"`
-	Digest string `json:"digest,omitempty" doc:"of the approval that you have seen; the answer is refused if the question has changed since"`
+	Note   string `json:"note,omitempty" doc:"a note that is stored with the execution and in the audit log; at most 500 bytes"`
+	Digest string `json:"digest,omitempty" doc:"digest of the approval request that you reviewed; your decision is refused if the request has changed since"`
 }

@@ -28,34 +28,34 @@ type Archive struct {
 	Addressing  string `json:"addressing,omitempty"`
 	SSE         string `json:"sse,omitempty"`
 	SSEKMSKeyID string `json:"sse_kms_key_id,omitempty"`
-	ID          string `json:"id,omitempty" doc:"of the history, which the storage must show; it stays when the archive moves or the cluster is rebuilt"`
+	ID          string `json:"id,omitempty" doc:"id of the cluster's history, which the storage must contain; it does not change when the archive moves or the cluster is rebuilt"`
 
 	Waiting      uint64    `json:"waiting" doc:"number of executions and audit entries that are not written yet"`
 	WaitingBytes int64     `json:"waiting_bytes" doc:"their size in the servers' memory"`
-	Flushing     bool      `json:"flushing,omitempty" doc:"what waited at the latest flush, or the history from before the setting, is still being written"`
+	Flushing     bool      `json:"flushing,omitempty" doc:"history that was pending at the latest flush, or that predates the archive, is still being written"`
 	WrittenAt    time.Time `json:"written_at,omitzero" doc:"when the latest file was written"`
 
 	OutputWaiting int      `json:"output_waiting,omitempty" doc:"number of attempts whose output waits on members; flushing does not cover it"`
-	OutputWaited  Duration `json:"output_waited,omitempty" doc:"how long the oldest has waited, in whole seconds"`
-	OutputSending bool     `json:"output_sending,omitempty" doc:"the member with the oldest is sending output, and none of its writes has failed lately"`
-	OutputMembers []string `json:"output_members,omitempty" doc:"the members on which it waits"`
+	OutputWaited  Duration `json:"output_waited,omitempty" doc:"how long the oldest output has waited, in whole seconds"`
+	OutputSending bool     `json:"output_sending,omitempty" doc:"the member with the oldest output is sending, and none of its writes has failed lately"`
+	OutputMembers []string `json:"output_members,omitempty" doc:"the members on which output waits"`
 	Unreachable   []string `json:"unreachable,omitempty" doc:"the members that cannot be asked whether output waits"`
 
-	Error        string    `json:"error,omitempty" doc:"why the last write or check of the storage failed; it is retried without end"`
+	Error        string    `json:"error,omitempty" doc:"why the last write or check of the storage failed; it is retried indefinitely"`
 	FailingSince time.Time `json:"failing_since,omitzero"`
 	Failures     uint64    `json:"failures,omitempty" doc:"number of failed writes in a row"`
 
-	Dropped *ArchiveLoss `json:"dropped,omitempty" doc:"what gave way because too much waited"`
+	Dropped *ArchiveLoss `json:"dropped,omitempty" doc:"history that was dropped because too much was waiting to be archived"`
 
-	Warnings []string `json:"warnings,omitempty" doc:"about the request"`
+	Warnings []string `json:"warnings,omitempty" doc:"warnings about the request"`
 }
 
 // ArchiveLoss counts what is missing in an archive.
 type ArchiveLoss struct {
 	Executions   uint64    `json:"executions"`
 	AuditEntries uint64    `json:"audit_entries"`
-	From         time.Time `json:"from" doc:"time of the earliest"`
-	To           time.Time `json:"to" doc:"time of the latest"`
+	From         time.Time `json:"from" doc:"time of the earliest dropped entry"`
+	To           time.Time `json:"to" doc:"time of the latest dropped entry"`
 }
 
 // FromArchive converts the state of the archive, which may be nil.

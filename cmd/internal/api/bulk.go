@@ -13,8 +13,8 @@ type Bulk struct {
 // BulkDone is the result of a Bulk, job by job.
 type BulkDone struct {
 	Results []BulkResult `json:"results" doc:"in the order of the request"`
-	Done    int          `json:"done" doc:"number of jobs"`
-	Failed  int          `json:"failed" doc:"number of jobs"`
+	Done    int          `json:"done" doc:"number of jobs for which the action succeeded"`
+	Failed  int          `json:"failed" doc:"number of jobs for which the action failed"`
 }
 
 // BulkResult is the result for one job.

@@ -106,7 +106,8 @@ func (j *Job) explicitZeros() (all []zeroField) {
 		func(before, after orrery.Job) bool {
 			return before.Misfire == orrery.MisfireAll && j.Misfire == before.Misfire.String()
 		})
-	add(j.QueueLimit.IsNone(), "queue_limit", "turns overlap queue into skip, so runs no longer wait their turn",
+	add(j.QueueLimit.IsNone(), "queue_limit",
+		"turns overlap queue into skip, so executions are skipped instead of queued",
 		func(before, after orrery.Job) bool {
 			return before.Overlap == orrery.OverlapQueue && j.Overlap == before.Overlap.String()
 		})

@@ -29,11 +29,11 @@ type ChainNode struct {
 	Name         string    `json:"name"`
 	Disabled     bool      `json:"disabled"`
 	Status       string    `json:"status" enum:",success,failed" doc:"outcome of the last execution"`
-	State        string    `json:"state,omitempty" enum:"running,backoff,cancelling,succeeded,failed,lost,cancelled" doc:"state of the latest run"`
+	State        string    `json:"state,omitempty" enum:"running,backoff,cancelling,succeeded,failed,lost,cancelled" doc:"state of the latest execution"`
 	Execution    string    `json:"execution,omitempty" doc:"latest run"`
-	At           time.Time `json:"at,omitzero" doc:"when the latest run ended or, while it runs, when it started"`
+	At           time.Time `json:"at,omitzero" doc:"when the latest execution ended or, while it runs, when it started"`
 	ScheduleText string    `json:"schedule_text"`
-	LatestStart  time.Time `json:"latest_start,omitzero" doc:"when the job must start for finish to hold"`
+	LatestStart  time.Time `json:"latest_start,omitzero" doc:"when the job must start to meet the deadline in finish"`
 	Critical     bool      `json:"critical,omitempty" doc:"the job is on the critical path"`
 }
 
@@ -51,7 +51,7 @@ type ChainRuns struct {
 	Runs []ChainRun `json:"runs" nullable:"false" doc:"latest first"`
 	Cut  bool       `json:"cut" doc:"more distant jobs are omitted"`
 
-	ByDate bool `json:"by_date,omitempty" doc:"wait_for links some of the jobs, so each run is all that ran for one date"`
+	ByDate bool `json:"by_date,omitempty" doc:"wait_for links some of the jobs, so each run of the chain consists of all executions for one date"`
 }
 
 // ChainRow is a job of the grid.

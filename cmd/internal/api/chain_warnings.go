@@ -34,7 +34,7 @@ func warnOfList(job, parent orrery.Job) []string {
 	writesOwnName := strings.Contains(parent.ExecutorConfig["command"], parent.Name+"=")
 	switch {
 	case jobs.Followed(&job) == parent.Name && !parent.FansOut() && !writesOwnName:
-		return []string{fmt.Sprintf("%s: %s has no items, so runs fail unless it has a result of that name; "+
+		return []string{fmt.Sprintf("%s: %s has no items, so executions fail unless it has a result of that name; "+
 			"for a list in its results, write %[2]s.NAME", field, parent.Name)}
 	case isOfParent && !strings.Contains(result, ".") && !parent.Each.IsZero() && orrery.TakesList(job, parent.Name):
 		return []string{fmt.Sprintf("%s: %s has items, so its result %s is an object, not a list; "+
@@ -52,7 +52,7 @@ func warnOfObjects(job, parent orrery.Job) (all []string) {
 	for _, name := range job.Params.Names() {
 		if strings.HasPrefix(job.Params[name].From, parent.Name+".") {
 			all = append(all, fmt.Sprintf("params.%s.from: reads the results of all items of %s; "+
-				"only those of %s, which the job follows, are each item's own", name, parent.Name, followed))
+				"an item gets its own result only from %s, whose items this job follows", name, parent.Name, followed))
 		}
 	}
 	return all
@@ -64,6 +64,6 @@ func warnOfMember(job, parent orrery.Job, cfg orrery.ClusterConfig) []string {
 	if job.MemberOf != parent.Name || !isSpread || (jobs.Followed(&job) == parent.Name && parent.FansOut()) {
 		return nil
 	}
-	return []string{fmt.Sprintf("member_of: runs fail if %s has run on several members; "+
-		"keep it on one, or follow its items with each", parent.Name)}
+	return []string{fmt.Sprintf("member_of: executions fail if %s has run on several members; "+
+		"run that job on a single member, or use each to follow its items", parent.Name)}
 }

@@ -35,7 +35,7 @@ type Member struct {
 	Slots       int      `json:"slots,omitempty" doc:"number of jobs that can run here concurrently; an HTTP call counts as 1/32 or less; 0 is unknown"`
 	Version     string   `json:"version,omitempty"`
 
-	Resources map[string]int64 `json:"resources,omitempty" doc:"what it has besides slots; only the leader knows"`
+	Resources map[string]int64 `json:"resources,omitempty" doc:"the member's resources other than slots; only the leader knows"`
 	RunAs     string           `json:"run_as,omitempty" doc:"users that it runs jobs as, comma-separated; only the leader knows"`
 	Outdated  bool             `json:"outdated,omitempty" doc:"its release runs no job with parameters or in a defined scope; only the leader knows"`
 	Missing   []string         `json:"missing_features,omitempty" doc:"what its release cannot run, such as each or secret_results; only the leader knows"`
@@ -93,7 +93,7 @@ type Health struct {
 	Leader bool   `json:"leader" doc:"whether this member is the leader"`
 	Reason string `json:"reason,omitempty"`
 
-	Trouble  string `json:"trouble,omitempty" enum:"disk,log,certificate,starts" doc:"set if the reason is one that only an operator can remove: the member cannot write to its disk, or not even to its raft log, or it needs a new certificate, or it cannot start jobs"`
+	Trouble  string `json:"trouble,omitempty" enum:"disk,log,certificate,starts" doc:"set if only an operator can fix the cause: the member cannot write to its disk, or even to its raft log, or it needs a new certificate, or it cannot start jobs"`
 	TempOnly bool   `json:"temp_only,omitempty" doc:"with the trouble disk: only the temporary directory is affected, and not the data-dir"`
 
 	Warning    string `json:"warning,omitempty" doc:"what needs attention although the member may be healthy, such as a certificate that expires soon"`
@@ -110,12 +110,12 @@ type Health struct {
 	Unsent *UnsentOutput `json:"unsent_output,omitempty" doc:"this member's output that is not in the archive; absent if none waits and none was dropped in the last day"`
 
 	ArchiveAway      bool `json:"archive_away,omitempty" doc:"this server does not find the cluster's archive at its address; its log has the cause"`
-	OtherCredentials bool `json:"other_credentials,omitempty" doc:"this server uses other credentials for the archive than its AWS variables or files ask for"`
+	OtherCredentials bool `json:"other_credentials,omitempty" doc:"this server does not access the archive with the credentials that its AWS variables or files specify"`
 }
 
 // MemoryUse is how much memory an agent has, and can have at most.
 type MemoryUse struct {
-	Used  int64 `json:"used_bytes" doc:"resident, without the jobs' processes"`
+	Used  int64 `json:"used_bytes" doc:"resident memory, without the jobs' processes"`
 	Limit int64 `json:"limit_bytes"`
 }
 
@@ -130,8 +130,8 @@ const (
 // UnsentOutput is the output of a member that is not in the archive.
 type UnsentOutput struct {
 	Waiting int      `json:"waiting" doc:"number of attempts whose output waits to be sent"`
-	Waited  Duration `json:"waited" doc:"how long the oldest has waited"`
-	Dropped int      `json:"dropped" doc:"number of attempts whose output was dropped unsent since the agent started; 0 a day after the last"`
+	Waited  Duration `json:"waited" doc:"how long the oldest output has waited"`
+	Dropped int      `json:"dropped" doc:"number of attempts whose output was dropped unsent since the agent started; reset to 0 a day after the last drop"`
 	Sending bool     `json:"sending,omitempty" doc:"output is being sent, and no write has failed lately"`
 }
 

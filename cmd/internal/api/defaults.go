@@ -8,7 +8,7 @@ type Defaults struct {
 	NotifyWhenUnset  []string `json:"notify_when_unset" nullable:"false" doc:"what notify_when is if the cluster sets no list"`
 	AcknowledgeFor   Duration `json:"acknowledge_for" doc:"how long an acknowledgement covers a problem that continues"`
 	TokenExpires     Duration `json:"token_expires" doc:"how long a new token is valid"`
-	BackfillParallel int      `json:"backfill_parallel" doc:"concurrent runs of each job in a backfill"`
+	BackfillParallel int      `json:"backfill_parallel" doc:"concurrent executions of each job in a backfill"`
 	RehearsalTakes   Duration `json:"rehearsal_takes" doc:"duration that a rehearsal assumes for jobs that have never run"`
 }
 

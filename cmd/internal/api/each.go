@@ -35,10 +35,11 @@ func (e *Each) UnmarshalJSON(data []byte) error {
 		maps.DeleteFunc(value, isAnchor)
 		names := slices.Sorted(maps.Keys(value))
 		if i := slices.IndexFunc(names, isKeyOfJob); i >= 0 && len(names) > 1 {
-			return orrery.Invalidf("%s does not belong into each: write %s beside it", names[i], keysOfJob[names[i]])
+			return orrery.Invalidf("%s does not belong inside each: write %s at the same level as each", names[i],
+				keysOfJob[names[i]])
 		} else if len(names) > 1 {
 			return orrery.Invalidf(
-				"%d names, such as %s and %s: expected one; for several values an item, list objects",
+				"%d names, such as %s and %s: expected one; to give each item several values, use a list of objects",
 				len(names), names[0], names[1],
 			)
 		} else if len(names) == 0 || names[0] == "" {

@@ -35,8 +35,8 @@ type Execution struct {
 	Reason    string    `json:"reason,omitempty" doc:"why it ended or did not run"`
 	CreatedAt time.Time `json:"created_at"`
 	Due       time.Time `json:"due,omitzero"`
-	Date      string    `json:"date,omitempty" doc:"the date that the run is for, such as 2027-05-06"`
-	Backfill  string    `json:"backfill,omitempty" doc:"backfill that the run belongs to"`
+	Date      string    `json:"date,omitempty" doc:"the date that the execution is for, such as 2027-05-06"`
+	Backfill  string    `json:"backfill,omitempty" doc:"backfill that the execution belongs to"`
 	SkippedTo time.Time `json:"skipped_to,omitzero" doc:"end of a skipped span that starts at due"`
 	Skips     uint64    `json:"skips,omitempty" doc:"number of skipped due times that this record covers"`
 	ExitCode  int       `json:"exit_code"`
@@ -58,7 +58,7 @@ type Execution struct {
 
 	OutputHasReason bool `json:"output_has_reason,omitempty" doc:"the first line of output says why it failed, and the job's own output follows"`
 
-	JobVersion uint64    `json:"job_version,omitempty" doc:"version of the job that it runs; it follows edits until it has members"`
+	JobVersion uint64    `json:"job_version,omitempty" doc:"version of the job that it runs; edits of the job apply until the execution is assigned to members"`
 	Wait       string    `json:"wait,omitempty" enum:"wait_for,disabled,pause,schedule_paused,overlap,backfill,resources,scope,member,retry,ping,turn,approval" doc:"the condition that it waits for"`
 	Awaits     []string  `json:"awaits,omitempty" doc:"with the wait wait_for: the jobs that have not ended as required on its date"`
 	WaitsFor   string    `json:"waits_for,omitempty" doc:"the wait in words"`
@@ -66,34 +66,34 @@ type Execution struct {
 	Children   []Child   `json:"children,omitempty" doc:"executions that this one triggered; only when a single execution is requested"`
 
 	Values     []Value           `json:"values,omitempty" doc:"its parameters; only for a single execution, and in lists with limit"`
-	Results    map[string]string `json:"results,omitempty" doc:"what its last attempt hands to the jobs that need it"`
+	Results    map[string]string `json:"results,omitempty" doc:"results that its last attempt passes to the jobs that need it"`
 	Booking    string            `json:"booking,omitempty" doc:"key of its booking"`
 	Source     string            `json:"source,omitempty" doc:"the call, file or topic that booked it"`
 	Trigger    string            `json:"trigger,omitempty" enum:"webhook,file,message" doc:"the kind of that source"`
 	Caller     string            `json:"caller,omitempty" doc:"who called the webhook: the name of the secret with the key, and the address"`
 	Repairs    string            `json:"repairs,omitempty" doc:"execution that this one replaces"`
 	RepairedBy string            `json:"repaired_by,omitempty"`
-	Owed       bool              `json:"owed,omitempty" doc:"no run for another date, or with other values, makes up for it"`
-	Dismissed  bool              `json:"dismissed,omitempty" doc:"a person has let its work go"`
+	Owed       bool              `json:"owed,omitempty" doc:"its work is owed: no execution for another date, or with other values, makes up for it"`
+	Dismissed  bool              `json:"dismissed,omitempty" doc:"a user has dismissed its work"`
 	Marked     bool              `json:"marked,omitempty" doc:"it was marked as done, and did not run"`
 	By         string            `json:"by,omitempty" doc:"name of the API token that started, booked, retried or marked it"`
-	Pause      string            `json:"pause,omitempty" doc:"pause that holds or skipped it, or that its failure began"`
+	Pause      string            `json:"pause,omitempty" doc:"pause that holds or skipped it, or that began because it failed"`
 
 	Progress *Progress `json:"progress,omitempty" doc:"set once an execution with each, parallel or stop_after has begun. This element then stands for all its items, and has no member or attempts"`
 	Item     string    `json:"item,omitempty" doc:"set if this element is one of those items: its text, or the name of its member"`
 	Problem  string    `json:"problem,omitempty" doc:"what is wrong with its list or its values, if that has kept all items from starting"`
 
-	Index       *int      `json:"index,omitempty" doc:"of an item: its position in the list of the run, from 0"`
-	ItemState   string    `json:"item_state,omitempty" enum:"open,succeeded,done,skipped,failed,lost,cancelled,not_started,awaited,away" doc:"of an item: where it stands in the run"`
+	Index       *int      `json:"index,omitempty" doc:"of an item: its position in the whole list, from 0"`
+	ItemState   string    `json:"item_state,omitempty" enum:"open,succeeded,done,skipped,failed,lost,cancelled,not_started,awaited,away" doc:"of an item: its state, including the effect of earlier executions"`
 	Earlier     string    `json:"earlier,omitempty" doc:"of an item that this execution does not run: the id under which it last ran"`
 	Chosen      bool      `json:"chosen,omitempty" doc:"a person has chosen its items"`
-	ChosenItems []string  `json:"chosen_items,omitempty" doc:"those items or members, unless it has started; may be absent in lists"`
-	PartOfList  bool      `json:"part_of_list,omitempty" doc:"its run, or the first of its chain, was started for chosen items"`
-	FollowUp    bool      `json:"follow_up,omitempty" doc:"it is for items that have succeeded late in the job that it follows"`
-	Completes   bool      `json:"completes,omitempty" doc:"it is for members that were away from an execution that has succeeded; no job runs after it"`
-	Approval    *Approval `json:"approval,omitempty" doc:"absent unless it has asked for one"`
+	ChosenItems []string  `json:"chosen_items,omitempty" doc:"the chosen items or members, until the execution starts; may be absent in lists"`
+	PartOfList  bool      `json:"part_of_list,omitempty" doc:"this execution, or the first of its chain, was started for chosen items only"`
+	FollowUp    bool      `json:"follow_up,omitempty" doc:"it is an extra execution for items that succeeded later in the upstream job"`
+	Completes   bool      `json:"completes,omitempty" doc:"it runs on members that were unavailable for an earlier, successful execution; no downstream job runs after it"`
+	Approval    *Approval `json:"approval,omitempty" doc:"absent unless the execution has requested an approval"`
 
-	Cost *Cost `json:"cost,omitempty" doc:"of all ended attempts, and of all items if it stands for them; absent if none was measured"`
+	Cost *Cost `json:"cost,omitempty" doc:"CPU time and memory of all ended attempts, and of all items if this element represents them; absent if none was measured"`
 }
 
 // Child is an execution that this one triggered.
@@ -321,7 +321,8 @@ func (x *Execution) setSlot(r *orrerypb.ExecutionRecord, slot int) {
 			x.Warnings = append(x.Warnings, fmt.Sprintf("attempt %d was declared lost and ended later: %s",
 				a.GetN(), describeResult(a)))
 		} else if a.GetResumed() && a.GetOutcome() != uint32(orrery.OutcomeLost) {
-			x.Warnings = append(x.Warnings, fmt.Sprintf("attempt %d counted as lost until %s came back with it",
+			x.Warnings = append(x.Warnings, fmt.Sprintf(
+				"attempt %d counted as lost until %s reconnected and reported it",
 				a.GetN(), a.GetMember()))
 		}
 	}
@@ -370,7 +371,7 @@ var reasons = map[orrery.Reason]string{
 	orrery.ReasonReplaced:      "a newer execution replaced it",
 	orrery.ReasonOverlap:       "an earlier execution of the job had not ended",
 	orrery.ReasonQueueFull:     "the job's queue was full",
-	orrery.ReasonPiledUp:       "too many runs of its job were waiting",
+	orrery.ReasonPiledUp:       "too many executions of its job were waiting",
 	orrery.ReasonMisfire:       "there was no leader to start it in time",
 	orrery.ReasonUnplaced:      "no matching member was available in time",
 	orrery.ReasonPaused:        "the schedule was paused",
@@ -388,7 +389,7 @@ var reasons = map[orrery.Reason]string{
 	orrery.ReasonStartFailed:   "its process could not be started",
 	orrery.ReasonOver:          "its job had expired or completed",
 	orrery.ReasonRestored:      "an earlier state was restored or recovered, and it may have run before that",
-	orrery.ReasonResumed:       "the member came back with the lost execution that it was to repair",
+	orrery.ReasonResumed:       "the member reconnected and reported the lost execution that this one was to repair",
 	orrery.ReasonNoPing:        "no ping arrived in time",
 	reasonStopAfter:            "too many others had failed",
 	orrery.ReasonElsewhere:     "its job runs elsewhere, so the cluster cannot start it",
@@ -396,10 +397,10 @@ var reasons = map[orrery.Reason]string{
 	orrery.ReasonRejected:      "a person rejected it",
 	orrery.ReasonUnapproved:    "nobody approved it in time",
 
-	orrery.Reason(ReasonAwaited): "it has not succeeded in the job before",
+	orrery.Reason(ReasonAwaited): "it has not succeeded in the upstream job",
 	orrery.Reason(ReasonAway):    "the member was away when the roll started",
 	ReasonLeft:                   "it is left from an earlier execution",
-	ReasonLetGo:                  "a person has let it go",
+	ReasonLetGo:                  "a user has marked it as skipped",
 }
 
 // DescribeReason returns a reason as a clause about an execution, such as "a user cancelled it". member is ""

@@ -44,10 +44,10 @@ const (
 )
 
 var gapReasons = map[GapCause]string{
-	GapOutboxFull: "the archive's outbox was full, and dropped rows",
+	GapOutboxFull: "it was dropped because too much was waiting to be archived",
 	GapLost: "it had not ended or was not yet archived when the cluster's state was lost or replaced, " +
 		"or the archive was taken over",
-	GapNoHistory:   "runs with history: 0 are not kept",
+	GapNoHistory:   "executions of jobs with history: 0 are not kept",
 	GapOff:         "it left the cluster's state while the archive was off",
 	GapBefore:      "it left the cluster's state before the archive was set, moved or taken over",
 	GapUnreadable:  "the archive cannot be read",

@@ -184,21 +184,21 @@ func isPlainWord(text string) bool {
 
 // ItemChoice is the request to cancel some items of an execution.
 type ItemChoice struct {
-	Items []string `json:"items,omitempty" doc:"each by its text, its member in a roll, or its index as in '#3'. Required unless the path has the id of an item"`
+	Items []string `json:"items,omitempty" doc:"the items, each named by its text, its member in a roll, or its index as in '#3'. Required unless the path has the id of an item"`
 }
 
 // ItemRepair is the request to retry some items of an execution, or to mark them as done.
 type ItemRepair struct {
-	Items  []string    `json:"items,omitempty" doc:"each by its text, its member in a roll, or its index as in '#3'. Required unless the path has the id of an item"`
+	Items  []string    `json:"items,omitempty" doc:"the items, each named by its text, its member in a roll, or its index as in '#3'. Required unless the path has the id of an item"`
 	Values GivenValues `json:"values,omitempty" doc:"for a retry, the values to change; for done, the results of each item"`
-	Skip   bool        `json:"skip,omitempty" doc:"for done: let them go, so that the jobs that follow the items skip them too"`
+	Skip   bool        `json:"skip,omitempty" doc:"for done: skip the items, so that downstream jobs that follow the items skip them too"`
 }
 
 // ItemRun is the request to run a job for some items.
 type ItemRun struct {
-	Items  []string    `json:"items" doc:"some of the job's list, or members of its roll. With 'from', they are the list"`
-	Values GivenValues `json:"values,omitempty" doc:"of its parameters"`
-	Date   string      `json:"date,omitempty" doc:"that the run is for, such as 2027-05-06; default today, moved by for_date"`
+	Items  []string    `json:"items" doc:"items from the job's list, or members of its roll. If the job gets its list through 'from', these items replace it"`
+	Values GivenValues `json:"values,omitempty" doc:"values of the job's parameters"`
+	Date   string      `json:"date,omitempty" doc:"the date that the execution is for, such as 2027-05-06; default today, moved by for_date"`
 }
 
 // GivenValues are parameters or results by name. Any JSON is read as its text.

@@ -14,23 +14,23 @@ import (
 
 // JobNow is the current and recent activity of a job. Its fields are only returned on request.
 type JobNow struct {
-	Recent  []Run  `json:"recent" doc:"latest runs, newest first"`
+	Recent  []Run  `json:"recent" doc:"latest executions, newest first"`
 	Running uint64 `json:"running" doc:"number of executions that have started and not ended"`
 	Waiting uint64 `json:"waiting" doc:"number of executions that have not started"`
 	Command string `json:"command" doc:"what the job runs, in one line, without possible secrets"`
 
 	ScheduleBrief string `json:"schedule_brief" doc:"schedule_text without the cluster's zone at its end"`
 
-	Failing *Streak `json:"failing,omitempty" doc:"absent or null unless the last run failed or was lost"`
+	Failing *Streak `json:"failing,omitempty" doc:"absent or null unless the last execution failed or was lost"`
 
 	Attention []Attention `json:"attention,omitempty" doc:"why the job needs attention, most urgent first, including what has been acknowledged"`
 }
 
 // Streak is a job's current series of failed or lost runs.
 type Streak struct {
-	Since    time.Time `json:"since" doc:"when the first of them ended"`
-	Failures uint64    `json:"failures" doc:"number of runs"`
-	Cut      bool      `json:"cut,omitempty" doc:"the streak may be longer: after a restart, a server only knows the runs in the job's history"`
+	Since    time.Time `json:"since" doc:"when the first failed execution of the streak ended"`
+	Failures uint64    `json:"failures" doc:"number of failed or lost executions in a row"`
+	Cut      bool      `json:"cut,omitempty" doc:"the streak may be longer: after a restart, a server only knows the executions in the job's history"`
 }
 
 // FromStreak converts a streak to its JSON form; nil stays nil.

@@ -4,7 +4,7 @@ package api
 type Matches struct {
 	Lines   []MatchedLine `json:"lines" doc:"the first lines that match: as many as limit, and up to 1 MiB"`
 	Total   int           `json:"total" doc:"number of lines that match"`
-	Bytes   int64         `json:"bytes" doc:"of output that was searched"`
+	Bytes   int64         `json:"bytes" doc:"number of bytes of output that was searched"`
 	Missing string        `json:"missing,omitempty" doc:"why not all of the output was searched"`
 }
 

@@ -269,14 +269,14 @@ type NamedView struct {
 	Text       string    `json:"text" doc:"human-readable description"`
 	Warnings   []string  `json:"warnings,omitempty" doc:"valid but probably unintended settings"`
 	Users      []string  `json:"users,omitempty" doc:"of a calendar or resource: the first jobs and pauses that use it"`
-	AllUsers   int       `json:"all_users,omitempty" doc:"total number of users"`
+	AllUsers   int       `json:"all_users,omitempty" doc:"total number of jobs and pauses that use it"`
 	Window     *Window   `json:"window,omitempty" doc:"of a pause: the current or next window; absent if none is left"`
 	Ended      *Window   `json:"ended,omitempty" doc:"of a pause that does not repeat and has ended: its window"`
-	Usage      *Usage    `json:"usage,omitempty" doc:"of the current version of a resource"`
+	Usage      *Usage    `json:"usage,omitempty" doc:"current usage; only for the current version of a resource"`
 
-	Quotas []QuotaUse `json:"quotas,omitempty" doc:"of the current version of a scope"`
+	Quotas []QuotaUse `json:"quotas,omitempty" doc:"usage of the quotas; only for the current version of a scope"`
 
-	UsingPauses  []string       `json:"using_pauses,omitempty" doc:"names of the pauses among the users, which are the last of them"`
+	UsingPauses  []string       `json:"using_pauses,omitempty" doc:"which entries of users are pauses; they come last in that list"`
 	WarningParts []WarningParts `json:"warning_parts,omitempty" doc:"the parts of some warnings that name a field or a position"`
 }
 
@@ -302,7 +302,7 @@ const (
 
 // Held counts the due times that a pause holds, and what happens to them when it ends.
 type Held struct {
-	Jobs    []HeldJob `json:"jobs" nullable:"false" doc:"the first 200 jobs, those that lose runs first"`
+	Jobs    []HeldJob `json:"jobs" nullable:"false" doc:"the first 200 jobs, starting with those that lose executions"`
 	AllJobs int       `json:"all_jobs" doc:"total number of jobs with such due times"`
 	Due     int       `json:"due"`
 	Runs    int       `json:"runs"`

@@ -108,9 +108,9 @@ type Value struct {
 	Name      string `json:"name"`
 	Text      string `json:"text" doc:"[redacted] if it is secret"`
 	Secret    bool   `json:"secret,omitempty"`
-	Source    string `json:"source" enum:"given,result,root,default,item" doc:"given for this run, a result of a needed job, a parameter of the chain's first run, the default, or the item"`
-	Job       string `json:"job,omitempty" doc:"of a result"`
-	Execution string `json:"execution,omitempty" doc:"of a result"`
+	Source    string `json:"source" enum:"given,result,root,default,item" doc:"given for this execution, a result of a needed job, a parameter of the chain's first execution, the default, or the item"`
+	Job       string `json:"job,omitempty" doc:"with the source result: the job that produced it"`
+	Execution string `json:"execution,omitempty" doc:"with the source result: the execution that produced it"`
 }
 
 // FromValues converts values and masks the secret ones.

@@ -71,5 +71,5 @@ type Exchanged struct {
 	Token     string    `json:"token"`
 	Name      string    `json:"name" doc:"what the audit log calls the run: its pipeline, repository and branch"`
 	ExpiresAt time.Time `json:"expires_at"`
-	ExpiresIn int       `json:"expires_in" doc:"the same in seconds, for clients with another time"`
+	ExpiresIn int       `json:"expires_in" doc:"seconds until the token expires, for clients whose clock differs"`
 }

@@ -59,9 +59,9 @@ type Change struct {
 	Next         []Occurrence  `json:"next,omitempty" doc:"next due times, if requested"`
 	NotifyWhen   []string      `json:"notify_when,omitempty" doc:"if next is requested: the events that people are notified of, by the settings of the job, its scope or the cluster"`
 
-	Waiting  int `json:"waiting,omitempty" doc:"runs that have not started: they follow an update, and a deletion cancels them"`
-	Bookings int `json:"bookings,omitempty" doc:"bookings that wait, likewise"`
-	Items    int `json:"items,omitempty" doc:"items or members that wait for their turn in runs that have started: they keep their definition, and a deletion cancels them"`
+	Waiting  int `json:"waiting,omitempty" doc:"number of executions that have not started: an update applies to them, and a deletion cancels them"`
+	Bookings int `json:"bookings,omitempty" doc:"number of waiting bookings: an update applies to them, and a deletion cancels them"`
+	Items    int `json:"items,omitempty" doc:"items or members that wait for their turn in executions that have started: they keep their definition, and a deletion cancels them"`
 
 	Moves    []DueMove `json:"moves,omitempty" doc:"of a calendar: the first 200 jobs whose due times it moves"`
 	AllMoves int       `json:"all_moves,omitempty" doc:"total number of such jobs"`

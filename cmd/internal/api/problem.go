@@ -11,7 +11,7 @@ type Problem struct {
 	Code       orrery.Code `json:"code"`
 	Dependents []string    `json:"dependents,omitempty" doc:"jobs that need this job or use this calendar, and so prevent its deletion"`
 	Errors     []Mistake   `json:"errors,omitempty" doc:"all errors in the submitted jobs, with their positions"`
-	Override   string      `json:"override,omitempty" enum:"confirmed,again" doc:"of a start that might repeat work or change its values: it starts with the parameter confirmed, or only with intent=again"`
+	Override   string      `json:"override,omitempty" enum:"confirmed,again" doc:"set if a start was refused because it might repeat work or change its values. Says how to start anyway: with the parameter confirmed, or only with intent=again"`
 	At         *int        `json:"at,omitempty" doc:"offset of the error in the submitted schedule, in UTF-16 units from 0; absent if unknown"`
 }
 

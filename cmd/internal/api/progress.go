@@ -18,7 +18,7 @@ import (
 type Progress struct {
 	Text       string    `json:"text" doc:"the counts in words, such as '9 of 12 items succeeded, 3 failed'"`
 	Of         string    `json:"of" enum:"item,member" doc:"what is counted"`
-	Total      int       `json:"total" doc:"that this execution runs"`
+	Total      int       `json:"total" doc:"number of items or members that this execution runs"`
 	Succeeded  int       `json:"succeeded"`
 	Failed     int       `json:"failed" doc:"failed or were lost, with no retry left"`
 	Running    int       `json:"running" doc:"run, or wait to retry"`
@@ -27,17 +27,17 @@ type Progress struct {
 	NotStarted int       `json:"not_started" doc:"ended without an attempt, as after stop_after"`
 	Failures   []Failure `json:"failures,omitempty" doc:"the first 10 that failed; absent in lists"`
 
-	Settled int  `json:"settled,omitempty" doc:"beyond total: have succeeded earlier, or were marked as done or skipped"`
-	Left    int  `json:"left,omitempty" doc:"beyond total: did not succeed earlier, and need a retry"`
-	Awaited int  `json:"awaited,omitempty" doc:"beyond total: have not succeeded in the job whose items it follows"`
-	Away    int  `json:"away,omitempty" doc:"beyond total: members that were absent when the roll started"`
+	Settled int  `json:"settled,omitempty" doc:"not counted in total: those that succeeded earlier, or were marked as done or skipped"`
+	Left    int  `json:"left,omitempty" doc:"not counted in total: those that did not succeed earlier, and need a retry"`
+	Awaited int  `json:"awaited,omitempty" doc:"not counted in total: those that have not succeeded in the upstream job"`
+	Away    int  `json:"away,omitempty" doc:"not counted in total: members that were absent when the roll started"`
 	Canary  bool `json:"canary,omitempty" doc:"it is in a step of parallel that must succeed before more start"`
 }
 
 // Failure is an item that has failed.
 type Failure struct {
 	ID     string `json:"id" doc:"such as 17.3"`
-	Name   string `json:"name" doc:"of the item, shortened"`
+	Name   string `json:"name" doc:"name of the item, shortened"`
 	Ending string `json:"ending" doc:"such as 'exit code 3'"`
 }
 

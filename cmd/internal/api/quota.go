@@ -18,8 +18,8 @@ const QuotaExecutions = "executions"
 type QuotaUse struct {
 	Quota   string `json:"quota" enum:"jobs,runs,bookings,tokens"`
 	Limit   int64  `json:"limit"`
-	Used    int64  `json:"used" doc:"more than limit if that was lowered"`
-	Waiting int    `json:"waiting,omitempty" doc:"of runs: those that are in line"`
+	Used    int64  `json:"used" doc:"amount in use; it can exceed limit if the limit was lowered"`
+	Waiting int    `json:"waiting,omitempty" doc:"for the quota of executions: number of executions that wait for it"`
 }
 
 // String returns a phrase such as "4 of 4 runs (2 waiting)".

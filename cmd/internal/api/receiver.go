@@ -9,12 +9,12 @@ const (
 
 // Receiver describes a receiver of notifications without its URL and key.
 type Receiver struct {
-	Name      string `json:"name" doc:"those that the cluster does not store are named after their place, such as config:mail or scope:shop:1"`
+	Name      string `json:"name" doc:"name of the receiver. Receivers that the cluster does not store are named after where they are defined, such as config:mail or scope:shop:1"`
 	Service   string `json:"service"`
 	Host      string `json:"host,omitempty" doc:"the scheme, host and port of its URL, or the address of mail"`
 	Incidents bool   `json:"incidents,omitempty" doc:"it gets incidents instead of events"`
 	Source    string `json:"source" enum:"cluster,configuration,scope" doc:"where it is defined; configuration is the leader's"`
-	Scope     string `json:"scope,omitempty" doc:"that defines it"`
+	Scope     string `json:"scope,omitempty" doc:"scope that defines the receiver"`
 	Error     string `json:"error,omitempty" doc:"its last error, while it does not work"`
 }
 
@@ -29,8 +29,8 @@ type ReceiverAddress struct {
 
 // ReceiverTest is the result of sending made-up messages to a receiver.
 type ReceiverTest struct {
-	Member   string `json:"member" doc:"that sent them: the leader"`
-	Messages string `json:"messages" doc:"which ones were to be sent"`
+	Member   string `json:"member" doc:"member that sent the test messages: the leader"`
+	Messages string `json:"messages" doc:"the messages that were to be sent"`
 	Answer   string `json:"answer,omitempty" doc:"the status of the last HTTP response, and the start of its body"`
-	Error    string `json:"error,omitempty" doc:"why one was not accepted"`
+	Error    string `json:"error,omitempty" doc:"why a message was not accepted"`
 }

@@ -72,5 +72,6 @@ func StartsEverywhere(job orrery.Job, cfg orrery.ClusterConfig) bool {
 
 // SharedUseWarning is the warning for such a job that uses a resource of the cluster.
 func SharedUseWarning(resource string) string {
-	return "uses." + resource + ": a run takes it once, and then starts on all members at the same time; for members that take turns, set parallel"
+	return "uses." + resource + ": an execution acquires the resource once, and then starts on all members at the " +
+		"same time; to make the members take turns, set parallel"
 }

@@ -35,14 +35,14 @@ type RestorePlan struct {
 	Tokens  []string `json:"tokens,omitempty" doc:"tokens of the snapshot that are valid again, as scope/name"`
 	Workers []string `json:"workers,omitempty" doc:"remote workers of the snapshot that may connect again"`
 
-	Own             bool     `json:"own" doc:"the snapshot is of this cluster, or of one that this cluster has succeeded since"`
+	Own             bool     `json:"own" doc:"the snapshot is of this cluster, or of a predecessor of this cluster"`
 	Access          string   `json:"access" enum:"cluster,snapshot" doc:"whose roles, tokens, remote workers and secrets the cluster has afterwards"`
 	CallerAccess    string   `json:"caller_access,omitempty" enum:"kept,lost" doc:"whether the caller is still an admin of the cluster afterwards; absent if the leader runs an older release"`
 	Archive         string   `json:"archive,omitempty" doc:"address of the archive that was asked what has happened since the snapshot"`
-	ArchiveWarnings []string `json:"archive_warnings,omitempty" doc:"what of it could not be read"`
+	ArchiveWarnings []string `json:"archive_warnings,omitempty" doc:"the parts of the archive that could not be read"`
 
 	Changes     []RestoreChange `json:"changes" doc:"all effects but those on due times; the first 10,000"`
-	MoreChanges int             `json:"more_changes,omitempty" doc:"number of the others"`
+	MoreChanges int             `json:"more_changes,omitempty" doc:"number of effects that are not listed in changes"`
 }
 
 // Values of RestorePlan.CallerAccess.

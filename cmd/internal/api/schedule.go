@@ -19,7 +19,7 @@ type Move struct {
 
 	Was   time.Time `json:"was,omitzero" readOnly:"true" doc:"next due time before the move"`
 	Next  time.Time `json:"next,omitzero" readOnly:"true" doc:"next due time after the move"`
-	Once  string    `json:"once,omitempty" readOnly:"true" enum:"repeats,skips" doc:"one-time effect of moving the job now: it repeats the last run, or skips the next"`
+	Once  string    `json:"once,omitempty" readOnly:"true" enum:"repeats,skips" doc:"one-time effect of moving the job now: it repeats the last execution, or skips the next"`
 	Scope string    `json:"scope,omitempty" readOnly:"true" doc:"the job's scope; the next apply of that scope undoes the move"`
 
 	Skipped time.Time `json:"skipped,omitzero" readOnly:"true" doc:"a new due time that is skipped, because it would repeat the work of its date"`
@@ -68,8 +68,8 @@ type SuggestionDay struct {
 type Occurrence struct {
 	Due     time.Time `json:"due"`
 	Touched string    `json:"touched,omitempty" enum:"shifted,repeated" doc:"how a DST transition affects this time"`
-	Date    string    `json:"date,omitempty" doc:"the date that the run is for"`
-	Notes   []string  `json:"notes,omitempty" doc:"how calendars, pauses, wait_for and finish_by affect the run, such as: instead of Thu (Ascension)"`
+	Date    string    `json:"date,omitempty" doc:"the date that the execution is for"`
+	Notes   []string  `json:"notes,omitempty" doc:"how calendars, pauses, wait_for and finish_by affect the execution, such as: instead of Thu (Ascension)"`
 
 	NotePieces [][]Piece `json:"note_pieces,omitempty" doc:"each of the notes in pieces; absent unless one names an instant"`
 }

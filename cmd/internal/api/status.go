@@ -18,11 +18,11 @@ type Status struct {
 	Member   string   `json:"member" doc:"source of this status: the leader, if reachable"`
 
 	AllProblems int `json:"all_problems,omitempty" doc:"number of jobs that need attention, plus the findings that nobody has acknowledged; one sentence of problems may cover several"`
-	AllEntries  int `json:"all_entries,omitempty" doc:"number of things that need attention: the findings and the entries of attention that nobody has acknowledged, listed or not, without the entries that are under a finding"`
+	AllEntries  int `json:"all_entries,omitempty" doc:"total number of unacknowledged findings and entries of attention, including those that are not listed. Entries that a finding has caused are not counted"`
 
 	ProblemKinds  []string `json:"problem_kinds" enum:"cluster,job,pause,calendar,resource,scope,worker" doc:"what each problem is about, in the same order; older releases send none"`
-	ProblemsUnder []string `json:"problems_under,omitempty" doc:"for each problem, in the same order, the ID of the finding that it is below, or an empty text; absent if none is"`
-	OtherProblems []string `json:"other_problems,omitempty" doc:"the problems that do not repeat attention"`
+	ProblemsUnder []string `json:"problems_under,omitempty" doc:"for each problem, in the same order, the ID of the finding that caused it, or an empty string; absent if no problem has such a cause"`
+	OtherProblems []string `json:"other_problems,omitempty" doc:"the problems that are not also listed in attention"`
 
 	Findings []Finding `json:"findings,omitempty" doc:"those problems one by one, including acknowledged ones, up to 100 of a topic; older releases send none"`
 
@@ -72,10 +72,10 @@ func (s *Status) CountEntries() int { return cmp.Or(s.AllEntries, s.CountProblem
 type Finding struct {
 	ID    string    `json:"id" doc:"its topic and, after a colon, its subject, such as worker:branch-7"`
 	Kind  string    `json:"kind" enum:"cluster,job,pause,calendar,resource,scope,worker"`
-	Scope string    `json:"scope,omitempty" doc:"in which the role run may acknowledge it; absent: the whole cluster"`
+	Scope string    `json:"scope,omitempty" doc:"the scope in which users with the role run may acknowledge the finding; absent: the whole cluster"`
 	Text  string    `json:"text" doc:"one sentence"`
 	Since time.Time `json:"since" doc:"when it began, or when a leader first saw it"`
-	Jobs  int       `json:"jobs,omitempty" doc:"number of jobs whose entries in attention are under it, including acknowledged ones"`
+	Jobs  int       `json:"jobs,omitempty" doc:"number of jobs whose entries in attention were caused by this finding, including acknowledged ones"`
 
 	Below []string `json:"-"` // the sentences about those jobs, until they are among the problems
 
@@ -106,7 +106,7 @@ type FailedJob struct {
 	Owner    string `json:"owner,omitempty"`
 	Scope    string `json:"scope,omitempty"`
 	LastLine string `json:"last_line,omitempty" doc:"last line of the execution's output"`
-	Recent   []Run  `json:"recent,omitempty" doc:"latest runs, newest first; only in an overview"`
+	Recent   []Run  `json:"recent,omitempty" doc:"latest executions, newest first; only in an overview"`
 
 	Failing *Streak `json:"failing,omitempty" doc:"current streak of failures; only in an overview"`
 }

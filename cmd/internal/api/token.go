@@ -20,7 +20,7 @@ type Token struct {
 	Name      string    `json:"name" doc:"unique in its scope; of a login, the person"`
 	Scope     string    `json:"scope,omitempty" doc:"* is the whole cluster; absent for a login"`
 	Role      string    `json:"role,omitempty" enum:"ping,read,run,write,admin,proxy,worker" doc:"absent for a login, whose roles follow from its groups"`
-	Groups    []string  `json:"groups,omitempty" doc:"of a login"`
+	Groups    []string  `json:"groups,omitempty" doc:"for a login: the person's groups"`
 	By        string    `json:"by" doc:"who created it"`
 	Person    string    `json:"person,omitempty" doc:"whose login it is, or who created it: the provider's iss and sub, joined by #"`
 	CreatedAt time.Time `json:"created_at"`
@@ -72,13 +72,13 @@ func TokenName(w *orrerypb.TokenRecord) string {
 
 // TokenRequest is the request body that creates a token.
 type TokenRequest struct {
-	Name    string   `json:"name" doc:"as for jobs; it appears in the audit log"`
+	Name    string   `json:"name" doc:"name of the token, with the same rules as for jobs; it appears in the audit log"`
 	Role    string   `json:"role" enum:"ping,read,run,write,admin,proxy,worker"`
 	Scope   string   `json:"scope,omitempty" doc:"a defined scope, or * for the whole cluster. Default: the only one that the caller administers"`
 	Expires Duration `json:"expires,omitempty" doc:"how long it is valid, at most a year; default 90d"`
-	Hash    string   `json:"hash,omitempty" doc:"SHA-256 of a token that the client has drawn, in hexadecimal; only then can the request be repeated safely. Default: the member draws one"`
+	Hash    string   `json:"hash,omitempty" doc:"SHA-256 of a token that the client has generated, in hexadecimal; only then can the request be repeated safely. Default: the member generates the token"`
 
-	Tags map[string]string `json:"tags,omitempty" doc:"only with the role worker, which needs at least one: its workers have these tags, and run the jobs that name one"`
+	Tags map[string]string `json:"tags,omitempty" doc:"only with the role worker, which needs at least one: its workers have these tags, and run the jobs that name one of the tags"`
 
 	ForgetAfter Duration `json:"forget_after,omitempty" doc:"only with the role worker: its workers are removed once they have been away this long, at least 10s. Default: never"`
 }

@@ -15,7 +15,7 @@ type Unstarted struct {
 // IsZero reports whether there is none.
 func (u Unstarted) IsZero() bool { return u == Unstarted{} }
 
-// String returns a phrase such as "2 waiting runs and 1 booking", or "" if there is none.
+// String returns a phrase such as "2 waiting executions and 1 booking", or "" if there is none.
 func (u Unstarted) String() string {
 	var parts []string
 	add := func(n int, name string) {
@@ -23,7 +23,7 @@ func (u Unstarted) String() string {
 			parts = append(parts, check.Plural(n, name))
 		}
 	}
-	add(u.Runs, "waiting run")
+	add(u.Runs, "waiting execution")
 	add(u.Bookings, "booking")
 	add(u.Items, "waiting item")
 	add(u.Retries, "further attempt")
@@ -32,11 +32,11 @@ func (u Unstarted) String() string {
 
 // DroppedWorkWarning is the warning for the deletion of a job whose runs have left work undone.
 func DroppedWorkWarning(runs int) string {
-	return "deleting it drops the undone work of " + check.Plural(runs, "run")
+	return "deleting it drops the undone work of " + check.Plural(runs, "execution")
 }
 
 // MovedWorkWarning is the warning for the move of such a job to another scope.
 func MovedWorkWarning(runs int) string {
-	return "scope: the new team cannot retry the undone work of " + check.Plural(runs, "run") +
-		"; that takes the role run in both scopes"
+	return "scope: the new team cannot retry the undone work of " + check.Plural(runs, "execution") +
+		"; a retry needs the role run in both scopes"
 }

@@ -19,29 +19,29 @@ type RemoteWorker struct {
 
 	Address            string      `json:"address,omitempty" doc:"the IP address from which it last connected"`
 	AwaySince          time.Time   `json:"away_since,omitzero" doc:"absent while it is connected, and for the first seconds of an absence"`
-	Expected           bool        `json:"away_as_expected,omitempty" doc:"it is away, and that is no problem"`
+	Expected           bool        `json:"away_as_expected,omitempty" doc:"the worker is disconnected, and its absence is expected"`
 	AwayUpTo           Duration    `json:"away_up_to,omitempty" doc:"absences up to this long are expected"`
 	ForgetAfter        Duration    `json:"forget_after,omitempty" doc:"it is removed once it has been away for this long, and has no open attempt"`
-	CertificateExpires time.Time   `json:"certificate_expires_at,omitzero" doc:"when the first of the certificates expires that it needs to connect"`
+	CertificateExpires time.Time   `json:"certificate_expires_at,omitzero" doc:"earliest expiry of the certificates that the worker needs to connect"`
 	Copy               *WorkerCopy `json:"copy,omitempty" doc:"the latest use of its key from two machines"`
 }
 
 // WorkerCopy says that two machines have used the key of a remote worker.
 type WorkerCopy struct {
 	At           time.Time `json:"at"`
-	Address      string    `json:"address,omitempty" doc:"of the machine that was connected"`
+	Address      string    `json:"address,omitempty" doc:"IP address of the machine that was connected"`
 	OtherAddress string    `json:"other_address,omitempty"`
 }
 
 // Absence is the request body that says how long a remote worker may be away.
 type Absence struct {
-	UpTo Duration `json:"up_to" doc:"each absence up to this long is no problem; from 10s to a year"`
+	UpTo Duration `json:"up_to" doc:"an absence up to this long is not reported as a problem; from 10s to a year"`
 }
 
 // AwayWorker is a remote worker that is away, as expected.
 type AwayWorker struct {
 	Name  string    `json:"name"`
-	Since time.Time `json:"since,omitzero" doc:"absent for the first seconds"`
+	Since time.Time `json:"since,omitzero" doc:"when the absence began; not set during its first seconds"`
 }
 
 // forgetMargin is how much later than its forget_after a worker may be forgotten: its attempts must be lost first, and

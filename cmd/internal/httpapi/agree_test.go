@@ -197,7 +197,7 @@ func TestAJobKeepsItsParentsInOtherScopes(t *testing.T) {
 		}
 		send(route, strings.ReplaceAll(list, "say zebra", "say more")).want(200, `"update"`)
 		send(route, strings.Replace(list, "parent_job: shop-job", "parent_job: shop-held", 1)).
-			want(400, "needs the role read there")
+			want(400, "need the role read in that scope")
 		// It would get the results.
 		send(route, strings.Replace(list, `schedule: "@daily", wait_for`, "needs", 1)).want(404, "parent job not found")
 	}

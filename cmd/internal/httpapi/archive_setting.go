@@ -28,7 +28,7 @@ var archiveRoutes = []operation{{
 	method:   "POST",
 	path:     "/v1/archive/flush",
 	id:       "flushArchive",
-	summary:  "begin to write what waits for the archive; rows are stored once flushing is false",
+	summary:  "start writing pending history to the archive; it is stored once the field flushing is false",
 	needs:    adminCluster,
 	common:   prettyWrite,
 	response: typeOf[api.Archive](),
@@ -37,7 +37,7 @@ var archiveRoutes = []operation{{
 	method:   "DELETE",
 	path:     "/v1/archive",
 	id:       "deleteArchive",
-	summary:  "turn the archive off without writing what waits; its files stay",
+	summary:  "turn the archive off without writing pending history; the archive's files are kept",
 	needs:    adminCluster,
 	common:   prettyWrite,
 	response: typeOf[api.Archive](),
@@ -45,7 +45,7 @@ var archiveRoutes = []operation{{
 }}
 
 type setArchiveParams struct {
-	TakeOver bool `query:"take_over" doc:"use the storage although it has the archive of another cluster, which then stops writing, or has lost this cluster's"`
+	TakeOver bool `query:"take_over" doc:"use the storage even if it contains another cluster's archive (that cluster then stops writing to it), or no longer contains this cluster's archive"`
 }
 
 func setArchive(c *call, q setArchiveParams) error {

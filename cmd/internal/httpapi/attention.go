@@ -41,7 +41,7 @@ var attentionRoutes = []operation{{
 	method:   "POST",
 	path:     "/v1/jobs/{job}/dismiss",
 	id:       "dismissWork",
-	summary:  "let undone work of a job go, and get what it still needs attention for",
+	summary:  "dismiss unfinished work of a job; the response lists the job's remaining problems",
 	needs:    runScope,
 	common:   prettyWrite,
 	body:     bodyDismiss,
@@ -50,9 +50,9 @@ var attentionRoutes = []operation{{
 }}
 
 type attentionParams struct {
-	Job string `query:"job" doc:"only this job's reasons, and those that a repair of it cures"`
+	Job string `query:"job" doc:"only the problems of this job, and problems of other jobs that repairing it would resolve"`
 
-	Of []string `query:"of" doc:"instead of job: only the reasons of this job, if it exists. Repeatable, up to 200 times"`
+	Of []string `query:"of" doc:"instead of job: only the problems of this job, if it exists. Repeatable, up to 200 times"`
 }
 
 func listAttention(c *call, q attentionParams) error {

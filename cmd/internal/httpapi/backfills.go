@@ -37,7 +37,7 @@ var backfillRoutes = []operation{{
 
 type backfillParams struct {
 	dryRunParams
-	Confirmed bool `query:"confirmed" doc:"with failed: also retry work that may have happened, as after a lost attempt"`
+	Confirmed bool `query:"confirmed" doc:"with failed: also retry work that may already have been done, as after a lost attempt"`
 }
 
 func startBackfill(c *call, q backfillParams) error {
@@ -51,7 +51,7 @@ func startBackfill(c *call, q backfillParams) error {
 func showBackfill(c *call) error { return c.reply(runs.Backfill(c.client(), c.r.PathValue("job"))) }
 
 type cancelBackfillParams struct {
-	Running bool `query:"running" doc:"also cancel the runs in progress"`
+	Running bool `query:"running" doc:"also cancel the executions in progress"`
 }
 
 func cancelBackfill(c *call, q cancelBackfillParams) error {

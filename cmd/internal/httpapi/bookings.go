@@ -12,7 +12,7 @@ var bookingRoutes = []operation{{
 	method:   "POST",
 	path:     "/v1/jobs/{job}/bookings",
 	id:       "book",
-	summary:  "book one run, with the values of its parameters in the body",
+	summary:  "book one execution, with the values of its parameters in the body",
 	needs:    runScope,
 	common:   prettyWrite,
 	body:     bodyValues,
@@ -40,7 +40,7 @@ var bookingRoutes = []operation{{
 	method:   "GET",
 	path:     "/v1/jobs/{job}/bookings/{key}",
 	id:       "getBooking",
-	summary:  "get a booking, until a week after its run",
+	summary:  "get a booking, until a week after its execution",
 	needs:    readScope,
 	common:   prettyRead,
 	response: typeOf[api.Booking](),
@@ -55,10 +55,11 @@ var bookingRoutes = []operation{{
 	response: typeOf[api.Booking](),
 	handler:  plain(cancelBooking),
 }, {
-	method:   "POST",
-	path:     "/v1/jobs/{job}/bookings/{key}/retry",
-	id:       "retryBooking",
-	summary:  "run a booking again that did not succeed, even if its execution has left the history, with the values to change in the body",
+	method: "POST",
+	path:   "/v1/jobs/{job}/bookings/{key}/retry",
+	id:     "retryBooking",
+	summary: "retry a booking that did not succeed, even if its execution is no longer in the history; " +
+		"the body has the parameter values to change",
 	needs:    runScope,
 	common:   prettyWrite,
 	body:     bodyValues,
@@ -68,7 +69,7 @@ var bookingRoutes = []operation{{
 	method:   "POST",
 	path:     "/v1/jobs/{job}/bookings:release",
 	id:       "releaseBookings",
-	summary:  "let bookings run that a restore holds",
+	summary:  "release bookings that are held since a restore, so that they run",
 	needs:    runScope,
 	common:   prettyWrite,
 	response: typeOf[api.Settled](),
@@ -77,7 +78,7 @@ var bookingRoutes = []operation{{
 	method:   "POST",
 	path:     "/v1/jobs/{job}/bookings:discard",
 	id:       "discardBookings",
-	summary:  "end bookings that a restore holds, without running them",
+	summary:  "discard bookings that are held since a restore, without running them",
 	needs:    runScope,
 	common:   prettyWrite,
 	response: typeOf[api.Settled](),
@@ -87,7 +88,7 @@ var bookingRoutes = []operation{{
 type bookParams struct {
 	wishParams
 	At  string `query:"at" doc:"a time, such as 2027-03-03T09:00 in the job's time zone, or a duration, such as 2h; default now"`
-	Key string `query:"key" doc:"a key makes one execution. Before its time, booking it again replaces the booking. Default: a random one"`
+	Key string `query:"key" doc:"idempotency key: each key causes one execution. Booking the same key again before it is due replaces the booking. Default: a random key"`
 }
 
 func book(c *call, q bookParams) error {
@@ -108,10 +109,10 @@ func book(c *call, q bookParams) error {
 
 type listBookingsParams struct {
 	Limit    int      `query:"limit" default:"100" max:"500" doc:"number of bookings; default 100, at most 500"`
-	Done     bool     `query:"done" doc:"those that have ended, instead of those that wait"`
-	Failed   bool     `query:"failed" doc:"those whose last run has failed or was lost, instead of those that wait"`
-	Held     bool     `query:"held" doc:"those that a restore holds, instead of those that wait"`
-	After    api.Time `query:"after" doc:"for the next page: at of the last booking"`
+	Done     bool     `query:"done" doc:"list ended bookings instead of waiting ones"`
+	Failed   bool     `query:"failed" doc:"list bookings whose last execution failed or was lost, instead of waiting ones"`
+	Held     bool     `query:"held" doc:"list bookings that are held since a restore, instead of waiting ones"`
+	After    api.Time `query:"after" doc:"for the next page: the field at of the last booking"`
 	AfterKey string   `query:"after_key" doc:"with after: key of the last booking"`
 }
 
@@ -162,7 +163,7 @@ func retryBooking(c *call, q wishParams) error {
 }
 
 type settleHeldParams struct {
-	Key string `query:"key" doc:"of one booking; default: the earliest 1,000"`
+	Key string `query:"key" doc:"key of a single booking; default: the earliest 1,000 bookings"`
 }
 
 func settleHeld(run bool) func(*call, settleHeldParams) error {

@@ -246,7 +246,7 @@ func getParts(c *call, q executionParams) error {
 
 type itemListParams struct {
 	States      commaList `query:"state" doc:"only those in one of these comma-separated states, or values of item_state; waiting means queued"`
-	All         bool      `query:"all" doc:"also the items that earlier executions of the run have settled"`
+	All         bool      `query:"all" doc:"also the items that already succeeded, or were marked as done or skipped, in earlier executions"`
 	Search      string    `query:"search" doc:"only those with this text in their name; ignores case"`
 	Limit       int       `query:"limit" default:"10000" max:"10000" doc:"return only the first; the header X-Total-Count has the number of all that match"`
 	OutputLimit int       `query:"output_size_limit" default:"1024" max:"256000" doc:"maximum bytes of each output; default 1024"`

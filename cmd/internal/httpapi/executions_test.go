@@ -215,7 +215,7 @@ func TestAttemptsAreFoundByTheirNumber(t *testing.T) {
 		}
 		m.next(m.listen(path+"/output?follow&attempt=12"), "end", `"attempt":13`)
 		m.ask("GET", path+"/output?attempt=3", "").
-			want(404, "attempt 3 is no longer kept: the first that is kept is 4, the latest 13")
+			want(404, "attempt 3 is no longer kept: only attempts 4 to 13 are available")
 		m.ask("GET", path+"/output?attempt=14", "").want(400, "attempt")
 	}
 }

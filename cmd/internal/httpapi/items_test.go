@@ -30,7 +30,7 @@ func TestAWrongRequestForItemsNeverActsOnAll(t *testing.T) {
 	}
 	w.b.ask("POST", x+".0/items:retry", `{"items":["q"]}`).want(400, "not both")
 	w.b.ask("POST", x+".0/items:retry", `{"skip":true}`).want(400, "items:done")
-	w.b.ask("POST", x+".0/items:done", `{"skip":true,"values":{"n":1}}`).want(400, "no results")
+	w.b.ask("POST", x+".0/items:done", `{"skip":true,"values":{"n":1}}`).want(400, "cannot be combined with results")
 	w.b.ask("POST", x+".2/done", "").want(404, "has no part 2")
 	w.b.ask("POST", x+".2/retry", "").want(404, "has no part 2")
 	if all := as[[]api.Execution](w.a.ask("GET", "/v1/executions", "")); len(all) != 1 {
@@ -67,7 +67,7 @@ func TestARunWithoutItsParentsList(t *testing.T) {
 	w.b.ask("POST", "/v1/jobs/b/run?strict", "").want(400, "takes its items from a.ids")
 	w.b.ask("GET", "/v1/executions", "").want(200, "[]")
 	released := w.b.ask("POST", "/v1/jobs/b/run", "").want(200, "")
-	if !strings.Contains(fmt.Sprint(released.header), "This run will fail") {
+	if !strings.Contains(fmt.Sprint(released.header), "This execution will fail") {
 		t.Errorf("no warning in %v", released.header)
 	}
 }

@@ -33,7 +33,7 @@ type jobFilter struct {
 	Owner    string            `query:"owner"`
 	Executor string            `query:"executor"`
 	Running  bool              `query:"running" doc:"only jobs with a running execution"`
-	Status   string            `query:"status" values:"success,failed,partially_failed,cancelled,untriggered,unplaced,early,attention,acknowledged" doc:"outcome of the last execution; attention: it needs attention; acknowledged: it did, and somebody has acknowledged that; early: it ran before its due time within the last day; unplaced: no member was found for the latest due time"`
+	Status   string            `query:"status" values:"success,failed,partially_failed,cancelled,untriggered,unplaced,early,attention,acknowledged" doc:"outcome of the last execution; attention: it needs attention; acknowledged: it has a problem that somebody has acknowledged; early: it ran before its due time within the last day; unplaced: no member was found for the latest due time"`
 	Disabled string            `query:"disabled" enum:"true,false"`
 	Metadata map[string]string `query:"metadata" doc:"required value of this metadata key"`
 	Labels   map[string]string `query:"labels" doc:"required value of this label"`

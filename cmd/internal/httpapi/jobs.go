@@ -44,7 +44,7 @@ var jobRoutes = []operation{{
 }}
 
 type fieldsParams struct {
-	Fields *string `query:"fields" doc:"comma-separated fields to return: any field of a job, recent (latest runs), running and waiting (numbers of executions), failing (the current streak of failures), attention (why it needs that) and command (what it runs, in one line)"`
+	Fields *string `query:"fields" doc:"comma-separated fields to return: any field of a job, recent (latest executions), running and waiting (numbers of executions), failing (the current streak of failures), attention (why it needs attention) and command (what it runs, in one line)"`
 }
 
 func getJob(c *call, q fieldsParams) error {

@@ -236,11 +236,12 @@ func fitGroups(c *call, p login.Person) (login.Person, error) {
 	reported := len(p.Groups)
 	p.Groups = k.NamedGroups(p.Groups)
 	if sizeOfGroups(p.Groups) > maxGroupBytes {
-		return p, fmt.Errorf("%s is in %d groups that have roles, and a login holds %d KiB of their names: give the roles to fewer groups",
+		return p, fmt.Errorf("%s is in %d groups that have roles, but a login can store only %d KiB of group names: "+
+			"give the roles to fewer groups",
 			p.Name, len(p.Groups), maxGroupBytes>>10)
 	}
 	p.Gaps = append(p.Gaps, fmt.Sprintf(
-		"of %d groups, only the %d that scopes name are kept, so a role for another needs a new login",
+		"of %d groups, the login stores only the %d that a scope names; if another group gets a role, log in again",
 		reported, len(p.Groups),
 	))
 	return p, nil
@@ -259,7 +260,8 @@ func sizeOfGroups(groups []string) (bytes int) {
 func noRole(p login.Person) error {
 	facts := append([]string{p.Name + " has no role in any scope"}, p.Gaps...)
 	if i := slices.IndexFunc(p.Groups, func(group string) bool { return strings.Contains(group, "@") }); i >= 0 {
-		facts = append(facts, "a scope names a group that looks like an address as "+orrery.GroupPrefix+p.Groups[i])
+		facts = append(facts, "to give a role to a group whose name looks like an email "+
+			"address, write it as "+orrery.GroupPrefix+p.Groups[i])
 	}
 	reports := "no groups"
 	if len(p.Groups) > 0 {

@@ -267,9 +267,10 @@ func removeRemote(c *call, m api.Member, w *orrerypb.WorkerRecord) error {
 }
 
 func warnOfLostAttempts(c *call, member string) {
-	c.warn("open attempts on " + member + " are given up as lost, but may have done their work or still run: " +
-		"those with on_lost: wait are left for you to retry, and others follow their job's retries; " +
-		"they stop counting for overlap and locks, so pause the jobs whose next run must not start beside them")
+	c.warn("open attempts on " + member + " are declared lost, but may have finished or may still be running. " +
+		"Attempts with on_lost: wait are not retried automatically; the others follow their job's retry settings. " +
+		"They no longer count for overlap and locks, so pause any job whose next execution must not run at " +
+		"the same time")
 }
 
 // removeAbsent removes a member of the gossip that is not alive, and ends the wait of its attempts. unknown is the

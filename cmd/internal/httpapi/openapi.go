@@ -227,7 +227,8 @@ func responseHeaders(op operation) map[string]*huma.Header {
 		takes("before") && takes("archive"),
 		headerGaps,
 		huma.TypeString,
-		"what the page may lack: a JSON list of objects with cause and, where known, from, to, job, executions and audit_entries",
+		"gaps in the history that may affect this page: a JSON list of objects with cause and, where known, from, "+
+			"to, job, executions and audit_entries",
 	)
 	add(takes("before") && takes("jobs"), headerJobs, huma.TypeString, "with jobs: the pattern that was applied")
 	add(op.takesCalls || takes("runoncreate"), headerExecution, huma.TypeString, "id of the execution that was started")

@@ -185,7 +185,7 @@ func TestAPauseOfOneJobNamesItsCause(t *testing.T) {
 	eventually(t, "b is paused", func() bool {
 		return strings.Contains(w.a.ask("GET", "/v1/pauses", "").body, "failing-b")
 	})
-	want("failing-b", "failures", "b, after too many failures, until a run succeeds or it is resumed")
+	want("failing-b", "failures", "b, after too many failures, until an execution succeeds or it is resumed")
 
 	long := strings.Repeat("ä", 64)
 	w.a.ask("POST", "/v1/jobs", scheduled(long, "@yearly")).want(201, "")

@@ -31,12 +31,14 @@ const (
 // pingRoutes returns the routes for pings. They authenticate their callers themselves.
 func pingRoutes() (all []operation) {
 	for _, route := range []struct{ path, id, summary string }{
-		{"{key}", "pingUUID", "report a successful run of the job elsewhere that has the key as its uuid"},
-		{"{key}/{job}", "ping", "report a successful run of a job elsewhere, with a token of the role ping as the key; or, after a uuid, a signal"},
+		{"{key}", "pingUUID", "report a successful execution of the job elsewhere whose uuid is the key"},
+		{"{key}/{job}", "ping", "report a successful execution of a job elsewhere; " +
+			"the key is a token with the role ping. If the key is a job's uuid, " +
+			"the last part of the path is a signal instead"},
 		{
 			"{key}/{job}/{signal}",
 			"pingSignal",
-			"report on a run of a job elsewhere: the signal is start, fail, log or an exit code",
+			"report on an execution of a job elsewhere: the signal is start, fail, log or an exit code",
 		},
 	} {
 		get := operation{
@@ -60,7 +62,7 @@ func pingRoutes() (all []operation) {
 }
 
 type pingParams struct {
-	RunID string `query:"rid" doc:"the same in all pings of a run, to tell parallel runs apart"`
+	RunID string `query:"rid" doc:"an id that is the same in all pings of one execution, to tell concurrent executions apart"`
 }
 
 // ping records a ping, and logs it only if it is refused: the others are in the job's history.
@@ -137,7 +139,7 @@ func identifyPinger(c *call, p *orrerypb.PingRequest, key string) error {
 	if err == nil && len(who.Rights.Where(orrery.RoleRead)) > 0 {
 		return statusError(
 			http.StatusForbidden,
-			"token %q is not for pings: addresses end up in logs, so the key must have the role ping and no other",
+			"token %q is not for pings: ping URLs end up in logs, so the key must have the role ping and no other",
 			who.Name,
 		)
 	}

@@ -89,11 +89,11 @@ func TestAMovedJobThatStillPingsRunsOnBothSides(t *testing.T) {
 	w.a.ask("GET", "/ping/k/a/start", "").want(200, "")
 	w.a.ask("PUT", "/v1/jobs/a", "schedule: \"@manually\"\ncommand: \"true\"").want(201, "")
 	w.a.ask("GET", "/ping/k/a", "").want(200, "") // the end of the last run there
-	if status := w.a.ask("GET", "/v1/status", "").body; strings.Contains(status, "both sides") {
+	if status := w.a.ask("GET", "/v1/status", "").body; strings.Contains(status, "running twice") {
 		t.Errorf("%s", status)
 	}
 	w.a.ask("GET", "/ping/k/a/start", "").want(200, "")
-	w.a.ask("GET", "/v1/status", "").want(200, "job a runs on both sides")
+	w.a.ask("GET", "/v1/status", "").want(200, "job a may be running twice")
 	w.a.awaitRuns("a", "succeeded")
 }
 

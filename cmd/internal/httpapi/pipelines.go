@@ -142,7 +142,7 @@ func whyUnmatched(token idtoken.Token, expecting []gateway.Pipeline) string {
 			return fmt.Sprintf(": %s/%s expects another %s than %q", p.Scope, p.Name, claim, token.Show(claim))
 		}
 	}
-	return ": none names its repository"
+	return ": no pipeline names the token's repository"
 }
 
 // sealPass returns a pass as a token, which is valid on all members that have the cluster's secret.

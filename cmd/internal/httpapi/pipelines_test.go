@@ -138,7 +138,7 @@ func TestIDTokensThatAreRefused(t *testing.T) {
 			"another repository",
 			w.ci.Sign(audience, idtokentest.GitHub("acme/shop-fork", "main")),
 			403,
-			"none names its repository",
+			"no pipeline names the token's repository",
 		},
 		{
 			"another branch",

@@ -115,7 +115,7 @@ func TestCancellingABackfillSparesOtherScopes(t *testing.T) {
 	w.await("/v1/jobs/zebra-load/backfill", `"waiting":1,"running":1`)
 
 	cancelled := w.a.ask("DELETE", "/v1/jobs/export/backfill?running=true", "", w.shop).want(200, "")
-	if warning := cancelled.header.Get("Warning"); !strings.Contains(warning, "its runs in scope billing continue") {
+	if warning := cancelled.header.Get("Warning"); !strings.Contains(warning, "the backfill's executions in scope billing continue") {
 		t.Errorf("warning %q", warning)
 	}
 	w.a.ask("GET", "/v1/jobs/zebra-load/backfill", "", w.billing).want(200, `"waiting":1,"running":1`)
@@ -167,7 +167,7 @@ func TestABackfillsValuesStayInItsScope(t *testing.T) {
 	w.await("/v1/jobs/mover/backfill", `"failed":1`)
 	w.apply(fmt.Sprintf(mover, "shop"))
 	w.a.ask("POST", "/v1/backfills", `{"jobs":["mover"],"failed":true}`, w.shop).
-		want(403, "the values of another scope")
+		want(403, "values for a job of another scope")
 	w.a.ask("POST", "/v1/backfills", `{"jobs":["mover"],"failed":true,"params":{"pin":"our own pin"}}`, w.shop).
 		want(200, "")
 }

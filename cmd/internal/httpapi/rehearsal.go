@@ -18,7 +18,8 @@ var rehearsalRoutes = []operation{{
 	method: "POST",
 	path:   "/v1/rehearsal",
 	id:     "rehearse",
-	summary: "simulate a day in advance: which runs will be late, missed or skipped. Nothing is started or changed. " +
+	summary: "simulate a day in advance: which executions will be late, missed or skipped. " +
+		"Nothing is started or changed. " +
 		"To see the effect of changes, send changed or new jobs in the body; with prune, jobs that are not in the list are removed",
 	needs:    readScope,
 	common:   prettyOnly,

@@ -225,7 +225,7 @@ func TestAnOldClientRemovesNoKeyThatItDoesNotKnow(t *testing.T) {
 		t.Errorf("a current client cannot remove the approval: %+v", got)
 	}
 	w.a.ask("PUT", "/v1/jobs/a", exported).want(201, "")
-	if got := w.a.ask("GET", "/v1/jobs/a/versions", "", oldClient).header.Get("Warning"); !strings.Contains(got, "restores") {
+	if got := w.a.ask("GET", "/v1/jobs/a/versions", "", oldClient).header.Get("Warning"); !strings.Contains(got, "see and restore") {
 		t.Errorf("before it restores a version, it is warned %q", got)
 	}
 }
@@ -314,8 +314,8 @@ func TestRulesCanBeNamed(t *testing.T) {
 }
 
 func TestStatusNamesJobsWhoseDatesDependOnTheirRules(t *testing.T) {
-	upgradedThrough(t, 6, 8).awaitWarning("job payroll counts W by the rules 6 of an earlier release")
-	upgradedThrough(t, 7, 8).awaitWarning("job payroll counts W by the rules 7 of an earlier release")
+	upgradedThrough(t, 6, 8).awaitWarning("job payroll counts working days (W) as an earlier release did (rules: 6)")
+	upgradedThrough(t, 7, 8).awaitWarning("job payroll counts working days (W) as an earlier release did (rules: 7)")
 	upgradedThrough(t, 6, 7, 8).awaitWarning("job payroll was stored by release 1.0.0, and 1.1.0 has moved its dates")
 }
 

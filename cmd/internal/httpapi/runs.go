@@ -17,7 +17,7 @@ var runRoutes = []operation{{
 	path:   "/v1/jobs/{job}",
 	id:     "runJob",
 	summary: "run a job, with the values of its parameters in the body. A request that is signed with the key of a call trigger, or has it as its password, " +
-		"books a run and gets status 202",
+		"books an execution and gets status 202",
 	needs:      runScope,
 	takesCalls: true,
 	common:     prettyWrite,
@@ -39,7 +39,7 @@ var runRoutes = []operation{{
 	method:   "POST",
 	path:     "/v1/jobs/{job}/rerun-early",
 	id:       "rerunEarly",
-	summary:  "repeat the runs that came early because the cluster's time was ahead",
+	summary:  "repeat the executions that ran early because the cluster's time was ahead",
 	needs:    runScope,
 	common:   prettyWrite,
 	response: typeOf[api.Rerun](),
@@ -54,29 +54,33 @@ var runRoutes = []operation{{
 	response: typeOf[api.Execution](),
 	handler:  plain(cancelExecution),
 }, {
-	method:   "POST",
-	path:     "/v1/executions/{id}/release",
-	id:       "releaseExecution",
-	summary:  "let an execution start that waits for other jobs, for a pause to end or for its job to be enabled",
+	method: "POST",
+	path:   "/v1/executions/{id}/release",
+	id:     "releaseExecution",
+	summary: "release an execution, so that it starts without waiting for other jobs, " +
+		"for a pause to end or for its job to be enabled",
 	needs:    runScope,
 	common:   prettyWrite,
 	response: typeOf[[]api.Execution](),
 	handler:  plain(releaseExecution),
 }, {
-	method:   "POST",
-	path:     "/v1/executions/{id}/retry",
-	id:       "retryExecution",
-	summary:  "run again what did not succeed in an execution or, if it succeeded, after it, with the values to change in the body; the response is the first new execution",
+	method: "POST",
+	path:   "/v1/executions/{id}/retry",
+	id:     "retryExecution",
+	summary: "retry the parts of an execution that did not succeed or, if it succeeded, " +
+		"the downstream executions that did not; the body has the parameter values to change, " +
+		"and the response is the first new execution",
 	needs:    runScope,
 	common:   prettyWrite,
 	body:     bodyValues,
 	response: typeOf[[]api.Execution](),
 	handler:  withParams(retryExecution),
 }, {
-	method:   "POST",
-	path:     "/v1/executions/{id}/redo",
-	id:       "redoExecution",
-	summary:  "run a success again in its chain, and then the jobs after it, with the values to change in the body",
+	method: "POST",
+	path:   "/v1/executions/{id}/redo",
+	id:     "redoExecution",
+	summary: "run a successful execution again in its chain, followed by its downstream jobs; " +
+		"the body has the parameter values to change",
 	needs:    runScope,
 	common:   prettyWrite,
 	body:     bodyValues,
@@ -86,7 +90,7 @@ var runRoutes = []operation{{
 	method:   "POST",
 	path:     "/v1/executions/{id}/done",
 	id:       "markDone",
-	summary:  "replace an execution with a success that does not run, with the results in the body",
+	summary:  "mark an execution as done without running it; the body has its results",
 	needs:    runScope,
 	common:   prettyWrite,
 	body:     bodyValues,
@@ -97,7 +101,7 @@ var runRoutes = []operation{{
 // wishParams say what a start should do if its work may have happened already.
 type wishParams struct {
 	Intent    string `query:"intent" doc:"finish: refuse to repeat work that is done, dismissed or under way. again, the default: start anyway, with a warning"`
-	Confirmed bool   `query:"confirmed" doc:"start although the work may have happened, as after a lost attempt, or an edit has changed its values"`
+	Confirmed bool   `query:"confirmed" doc:"start although the work may already have been done, as after a lost attempt, or an edit has changed its values"`
 }
 
 func (q wishParams) wish() (runs.Wish, error) {
@@ -108,8 +112,8 @@ func (q wishParams) wish() (runs.Wish, error) {
 type runParams struct {
 	wishParams
 	Wait   time.Duration `query:"wait" max:"1h" doc:"how long to wait for the execution to end, such as 30s"`
-	Date   string        `query:"date" doc:"the date that the run is for, such as 2027-05-06; default today, moved by for_date"`
-	Strict bool          `query:"strict" doc:"refuse values for a job without params, instead of ignoring the body; and a run whose list only a parent has, instead of letting it fail"`
+	Date   string        `query:"date" doc:"the date that the execution is for, such as 2027-05-06; default today, moved by for_date"`
+	Strict bool          `query:"strict" doc:"refuse values for a job without params, instead of ignoring the body; and refuse to start a job that gets its items from a parent, instead of letting it fail"`
 	At     string        `query:"at" doc:"-"`
 	Key    string        `query:"key" doc:"-"`
 }
@@ -195,8 +199,8 @@ func redoExecution(c *call, q redoParams) error {
 }
 
 type markDoneParams struct {
-	Confirmed bool `query:"confirmed" doc:"continue although the jobs that follow get what an unsuccessful attempt has written, or lose a value to an edit; force implies it"`
-	Force     bool `query:"force" doc:"do not warn of results that do not fit a job that follows"`
+	Confirmed bool `query:"confirmed" doc:"continue although downstream jobs get the results of an unsuccessful attempt, or lose a value because of an edit; force implies it"`
+	Force     bool `query:"force" doc:"do not warn of results that do not fit a downstream job"`
 }
 
 func markDone(c *call, q markDoneParams) error {

@@ -143,7 +143,7 @@ func TestRepairKeepsValuesAndReleasesChildren(t *testing.T) {
 	).want(201, "")
 	w.a.ask("POST", "/v1/jobs/import/run", `{"path":"a.csv"}`).want(200, "")
 	failed := w.a.awaitRuns("import", "failed")[0].ID
-	w.a.ask("POST", "/v1/executions/"+failed+".0/retry", "").want(400, "all parts")
+	w.a.ask("POST", "/v1/executions/"+failed+".0/retry", "").want(400, "as a whole")
 	again := as[[]api.Execution](
 		w.b.ask("POST", "/v1/executions/"+failed+"/retry", "").want(200, `"repairs":"`+failed+`"`),
 	)[0].ID
@@ -183,7 +183,7 @@ func TestResourcesShowWhoHoldsAndWhoWaits(t *testing.T) {
 	w.a.ask("GET", "/v1/executions/"+waiter, "").want(200, "it is in line for db1")
 	w.a.ask("DELETE", "/v1/resources/db1", "", wantsProblems).want(409, `"dependents":["a"]`)
 	w.a.ask("PUT", "/v1/resources/db1", "capacity: 0").want(200, `"fields":["capacity"]`)
-	w.a.ask("GET", "/v1/status", "").want(200, "job a waits for 2 of resource db1, whose capacity is 0")
+	w.a.ask("GET", "/v1/status", "").want(200, "job a needs 2 units of resource db1, but its capacity is 0")
 }
 
 // callWorld returns a world with tokens, in which the key k starts the job deploy.

@@ -70,7 +70,7 @@ var scheduleRoutes = []operation{{
 type scheduleParams struct {
 	Schedule string   `query:"schedule" doc:"as in a job"`
 	Timezone string   `query:"timezone" doc:"as in a job"`
-	Name     string   `query:"name" doc:"name of the job: it determines ~, @every counts from the job's creation, and a crowd does not include the job"`
+	Name     string   `query:"name" doc:"name of the job. It determines the value of ~ and the start of @every (the job's creation), and the job is not counted among the other jobs that start in the same minute"`
 	Only     []string `query:"only" doc:"an entry of days.only. Repeatable"`
 	Except   []string `query:"except" doc:"an entry of days.except. Repeatable"`
 	Instead  string   `query:"instead" enum:"skip,next,previous" doc:"days.instead"`

@@ -329,7 +329,7 @@ func TestStatusWarnsOfWeakScopes(t *testing.T) {
 		t.Errorf("the warnings are %q", got)
 	}
 	w.Report(actors.MemberReported{Member: "b", NoParams: true})
-	w.b.ask("GET", "/v1/status", "", boss).want(200, "member b has a release without scopes")
+	w.b.ask("GET", "/v1/status", "", boss).want(200, "member b runs a release that does not support scopes")
 }
 
 func TestOtherScopesAreLoadInARehearsal(t *testing.T) {

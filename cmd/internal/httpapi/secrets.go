@@ -74,7 +74,7 @@ func setSecret(c *call) error {
 }
 
 type removeSecretParams struct {
-	Force bool `query:"force" doc:"remove it even if jobs refer to it; their next runs fail"`
+	Force bool `query:"force" doc:"remove it even if jobs refer to it; their next executions fail"`
 }
 
 func removeSecret(c *call, q removeSecretParams) error {

@@ -68,7 +68,7 @@ var settingsRoutes = []operation{{
 	method:   "POST",
 	path:     "/v1/pause",
 	id:       "pause",
-	summary:  "refuse to create or change jobs; scheduling, runs, toggles and deletes continue",
+	summary:  "refuse to create or change jobs; scheduling, manual starts, toggles and deletes continue",
 	needs:    writeCluster,
 	common:   plainWrite,
 	response: typeOf[api.Paused](),

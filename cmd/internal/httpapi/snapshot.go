@@ -38,7 +38,7 @@ var snapshotRoutes = []operation{{
 	method:   "POST",
 	path:     "/v1/snapshot:plan",
 	id:       "planRestore",
-	summary:  "preview a restore: all that it would run, hold, stop, drop or revive",
+	summary:  "preview a restore: everything that it would run, hold, stop, drop or revive",
 	needs:    adminCluster,
 	common:   prettyOnly,
 	body:     bodyStream,
@@ -105,12 +105,12 @@ func saveInOldForm(c *call) error {
 
 type restoreParams struct {
 	RunMissed bool   `query:"run_missed" doc:"run the work that was due or open since the snapshot, according to each job's misfire and on_lost, and hold nothing"`
-	Access    string `query:"access" doc:"whose roles, tokens, remote workers and secrets to have: cluster or snapshot; default: the cluster's if the snapshot is its own, and otherwise the snapshot's and the caller's"`
-	Archive   string `query:"archive" doc:"address of the archive that knows what has run since; default: the one that the snapshot names"`
-	Endpoint  string `query:"endpoint" doc:"of that archive"`
-	Region    string `query:"region" doc:"of that archive"`
+	Access    string `query:"access" doc:"where the roles, tokens, remote workers and secrets come from after the restore: cluster or snapshot; default: the cluster's if the snapshot is its own, and otherwise the snapshot's and the caller's"`
+	Archive   string `query:"archive" doc:"address of the archive that records what has run since the snapshot; default: the one that the snapshot names"`
+	Endpoint  string `query:"endpoint" doc:"S3 endpoint of that archive"`
+	Region    string `query:"region" doc:"S3 region of that archive"`
 
-	Addressing string `query:"addressing" doc:"of that archive: path or virtual"`
+	Addressing string `query:"addressing" doc:"S3 addressing style of that archive: path or virtual"`
 
 	Drill bool `query:"drill" doc:"restore another cluster's snapshot for practice: start no job, send nothing and write to no archive until the next restore; an older release ignores this, so first check that the plan has drill"`
 

@@ -38,7 +38,7 @@ var statusRoutes = []operation{{
 	method:      "DELETE",
 	path:        "/v1/dropped-writes",
 	id:          "dismissDropped",
-	summary:     "end the report of dropped writes, and keep the jobs as they are",
+	summary:     "stop reporting dropped writes, and keep the jobs as they are",
 	needs:       adminCluster,
 	auditAction: store.ActionDismissDropped,
 	response:    typeOf[string](),

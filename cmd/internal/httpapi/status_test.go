@@ -184,7 +184,7 @@ func TestStatusOfMembers(t *testing.T) {
 			[]api.Member{a, b, server("b2"), foreign},
 			false,
 			[]string{"server f belongs to another cluster: to make it join this one, start it with an empty data-dir" +
-				", and keep the old one for its jobs"},
+				", and keep the old data-dir, which contains the other cluster's jobs"},
 			nil,
 		},
 		"a drain that is forgotten": {
@@ -289,7 +289,7 @@ func TestStatusOfServersThatCannotWrite(t *testing.T) {
 		{
 			[]api.Member{server("a"), server("b")},
 			[]string{
-				"scheduling will stop when the logs of the servers that cannot write are full: free some space on their disks",
+				"some servers cannot write to their disks, and scheduling will stop when their raft logs are full: free some disk space",
 				"server b cannot write to its disk: no space left on device",
 			},
 		},
@@ -324,7 +324,7 @@ func TestStatusOfAMemberWhoseCertificateHasExpired(t *testing.T) {
 	r := httptest.NewRecorder()
 	httpapi.New(refusing{elsewhere{w.a, "a", []api.Member{server("a"), server("b")}}}, httpapi.Options{}).
 		ServeHTTP(r, httptest.NewRequest("GET", "http://127.0.0.1/v1/status", nil))
-	want := []string{"server b needs a new certificate: other members reject its expired one"}
+	want := []string{"server b needs a new certificate: the current one has expired, so other members reject it"}
 	if s := as[api.Status](reply{t: t, status: r.Code, body: r.Body.String()}); !slices.Equal(s.Problems, want) {
 		t.Errorf("%q, want %q", s.Problems, want)
 	}
@@ -384,9 +384,9 @@ func TestStatusTruncatesLists(t *testing.T) {
 	for part, times := range map[string]int{
 		"creating and changing jobs is paused: run orrery resume --writes to continue": 1,
 		"exit code 1": 5,
-		"2 more jobs failed: see orrery job list --status attention":       1,
-		"ago: all members were unavailable or full; one is available now":  5,
-		"2 more jobs missed a run: see orrery job list --status attention": 1,
+		"2 more jobs failed: see orrery job list --status attention":                  1,
+		"ago: all members were unavailable or full at the time; one is available now": 5,
+		"2 more jobs missed a run: see orrery job list --status attention":            1,
 	} {
 		if n := strings.Count(problems, part); n != times {
 			t.Errorf("%d times %q, want %d:\n%s", n, part, times, problems)

@@ -155,7 +155,7 @@ func revokeTokensBy(c *call, q revokeParams) error {
 	revoked, err := c.client().RevokeTokensBy(q.By)
 	if !c.who.IsAdmin() {
 		c.warn(
-			"this reaches only the tokens of the scopes that you administer: no login, and no token of another scope",
+			"this revokes only tokens of the scopes that you administer: logins and tokens of other scopes stay valid",
 		)
 	}
 	return c.reply(revoked, err)

@@ -142,7 +142,7 @@ func TestCreatingAWorkersToken(t *testing.T) {
 
 	w.apply(`[{scope: lab, run_as: any, members: {site: rome}}, {name: tills, scope: shop, schedule: "@manually", command: say, tags: {site: "Rome:2"}}]`)
 	w.b.ask("POST", "/v1/tokens", workerTokenBody("x", "*", "rome"), boss).want(201, `"role":"worker"`).
-		wantWarning(`its tags: lab"`).wantWarning(`their secrets: tills"`)
+		wantWarning(`the token's tags: lab"`).wantWarning(`their secrets, because the jobs already name one of the token's tags: tills"`)
 	w.b.ask("POST", "/v1/tokens", workerTokenBody("x", "billing", "rome"), boss).want(201, "").wantWarning("")
 }
 

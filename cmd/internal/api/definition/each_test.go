@@ -75,7 +75,7 @@ func TestMistakesInEachHaveTheirPlace(t *testing.T) {
 		"each: {c: 1..5000}":                              "up to 1024 shards",
 		"each: {c: 'a,b c'}":                              "write [a, b, c]",
 		"each: {c: /in/*.csv}":                            "nothing is expanded",
-		"each: {c: [a], max_parallel: 2}":                 "write parallel beside it",
+		"each: {c: [a], max_parallel: 2}":                 "write parallel at the same level as each",
 		"parallel: []\neach: 2":                           "the list is empty",
 		"parallel: [0, 2]\neach: 2":                       "expected a number from 1",
 		"parallel: 1, 25%\neach: 2":                       "steps in a list",
