@@ -1,10 +1,10 @@
 # /etc/orrery/orrery.yml: all keys, with their defaults. Each is also a flag (--rpc-port) and a variable
 # (ORRERY_RPC_PORT); flags override variables, which override this file. SIGHUP applies changes of keys marked (reloadable).
 
-# run a throwaway server on loopback, ready in a second; nothing is kept
+# run a temporary single-server cluster on loopback, for trying Orrery; its data is deleted when it stops, unless data-dir is set
 #dev: false
 
-# vote, store the state and be able to lead; without it the member is a worker, which only runs jobs
+# make this member a server, which votes, stores the cluster's state and can become the leader; otherwise it is a worker, which only runs jobs
 #server: false
 
 # ---- This member
@@ -12,90 +12,90 @@
 # name of this member, unique in the cluster (default: the host name at the first start)
 #node-name: ""
 
-# value of this member's tag dc
+# datacenter of this member; jobs can select it with the tag dc
 #datacenter: "dc1"
 
-# value of this member's tag region
+# region of this member; jobs can select it with the tag region
 #region: "global"
 
 # directory for the member's data
 #data-dir: "orrery.data"
 
-# key=value by which jobs select members (reloadable)
+# tag of this member, as key=value; jobs select members by their tags (reloadable)
 #tags: {role: web}
 
 # ---- Network. Other members must be able to reach the gossip port (TCP and UDP) and the RPC port
 
-# address for gossip, and host of the RPC port; may be a go-sockaddr template
+# address to listen on for gossip; rpc-port listens on the same host; may be a go-sockaddr template
 #bind-addr: "{{ GetPrivateIP }}:8946"
 
-# gossip address that other members use (default: bind-addr); may be a go-sockaddr template
+# gossip address at which other members reach this one (default: bind-addr); may be a go-sockaddr template
 #advertise-addr: ""
 
 # port for traffic between members, raft included
 #rpc-port: 6868
 
-# RPC port that other members use (default: rpc-port)
+# RPC port at which other members reach this one (default: rpc-port)
 #advertise-rpc-port: 0
 
 # address of the HTTP API; defaults to 127.0.0.1:8080 while no token is configured
 #http-addr: ":8080"
 
-# gossip timing: lan, wan or local
+# kind of network that the gossip timeouts are tuned for: lan, wan or local
 #profile: "lan"
 
 # ---- The cluster
 
-# number of servers to wait for before the first election, the same on all of them; 0 joins an existing cluster
+# number of servers to wait for before bootstrapping a new cluster; must be the same on all servers; with 0, the server joins an existing cluster
 #bootstrap-expect: 0
 
-# member to join, host or host:port, tried once
+# address of a member to join at startup, as host or host:port; tried only once
 #join: []
 
-# member to join, tried until it succeeds: host, host:port, provider=k8s with options that select pods, or exec= with a program that prints addresses
+# like join, but retried until it succeeds: host, host:port, provider=k8s with options that select pods, or exec= with a program that prints addresses
 #retry-join: []
 
-# number of attempts of retry-join; 0 is unlimited
+# maximum number of attempts for retry-join; 0 is unlimited
 #retry-max: 0
 
-# pause between attempts of retry-join
+# time between attempts of retry-join
 #retry-interval: 30s
 
 # multiplier for raft's timeouts, 1 to 10; raise it for slow or distant servers
 #raft-multiplier: 1
 
-# how long a failed member stays listed
+# how long a failed member stays in the member list
 #serf-reconnect-timeout: 24h
 
 # ---- A remote worker, which only dials out
 
-# URL of the cluster's API, such as https://orrery.example.com; makes this member a remote worker, which opens no port and needs no encrypt
+# URL of the cluster's API, such as https://orrery.example.com; makes this member a remote worker, which opens no port and does not need the cluster's secret (encrypt)
 #connect: ""
 
-# file that contains only a token of the role worker; needed until the cluster has admitted this worker
+# file that contains only an API token with the role worker; needed until the cluster has admitted this remote worker
 #connect-token-file: ""
 
-# that token itself, instead of connect-token-file; meant for the environment
+# API token with the role worker, as an alternative to connect-token-file; best set as ORRERY_CONNECT_TOKEN
 #connect-token: ""
 
-# CA certificates of the URL in connect, read for each dial (default: the system's)
+# file of CA certificates for verifying the URL in connect; reread for each connection (default: the system's CAs)
 #connect-ca-file: ""
 
-# proxy for the URL in connect, not for jobs: http://USER@HOST:PORT (default: HTTPS_PROXY)
+# HTTP proxy through which a remote worker reaches the cluster, as http://USER@HOST:PORT; jobs do not use it (default: HTTPS_PROXY)
 #connect-proxy: ""
 
-# file that contains only the password of that user, read for each dial
+# file that contains only the password of the user in connect-proxy; reread for each connection
 #connect-proxy-password-file: ""
 
-# when this remote worker stops, it drains, waits for its jobs, and gives up its key and its name
+# make this remote worker leave the cluster whenever its agent stops: it drains, waits for its running jobs, and gives up its key and its name
 #connect-ephemeral: false
 
-# how much of a remote worker's uplink job output may use, such as 256kbit/s; heartbeats and results are not limited (default: no limit)
+# maximum rate at which a remote worker uploads job output, such as 256kbit/s; heartbeats and results are not limited (default: no limit)
 #connect-bandwidth: 0
 
 # ---- Security. Without encrypt, an agent only starts with dev, insecure or connect
 
-# secret shared by all members, from orrery keygen: 16, 24 or 32 bytes in base64; gossip key and member certificates derive from it
+# the cluster's secret, shared by all members: 16, 24 or 32 bytes in base64, as printed by orrery keygen; the gossip key and the members' certificates are derived from it
 #encrypt: ""
 
 # file that contains only the value of encrypt; only the agent's user should be able to read it
@@ -104,13 +104,13 @@
 # run without a shared secret and without API tokens: anyone who reaches the ports can run commands
 #insecure: false
 
-# serve the API beyond loopback without tokens
+# allow the API to listen on addresses other than loopback even if no API token is configured
 #allow-anonymous: false
 
-# CA certificates for traffic between members, instead of those derived from encrypt (reloadable)
+# file of CA certificates for traffic between members; replaces the certificates that are derived from encrypt (reloadable)
 #tls-ca-file: ""
 
-# certificate of this member (reloadable)
+# certificate of this member, for traffic between members (reloadable)
 #tls-cert-file: ""
 
 # private key of tls-cert-file (reloadable)
@@ -122,19 +122,19 @@
 # private key of tls-http-cert-file (reloadable)
 #tls-http-key-file: ""
 
-# accepted API token, as name:role:sha256, printed by orrery token create (reloadable)
+# API token to accept, as the line name:role:sha256 that orrery token create prints (reloadable)
 #api-token: []
 
-# file with accepted API tokens, one per line (reloadable)
+# file of API tokens to accept, one per line, in the format of api-token (reloadable)
 #api-token-file: ""
 
-# host name at which clients reach the API, such as a proxy's, or *.example.com; IP addresses, localhost and member names always work (reloadable)
+# host name at which clients may reach the API, such as a reverse proxy's name or *.example.com; IP addresses, localhost and member names are always accepted (reloadable)
 #http-hosts: []
 
-# address or network, such as 10.0.0.0/24, of a proxy whose X-Forwarded-For names the client (reloadable)
+# address or network, such as 10.0.0.0/24, of a reverse proxy whose X-Forwarded-For header is trusted as the client's address (reloadable)
 #trusted-proxies: []
 
-# origin of web pages that may use the API; * allows all, if tokens are configured
+# origin of web pages that may call the API (CORS); * allows all origins, and needs an API token to be configured
 #cors-origin: []
 
 # maximum size of a request body
@@ -152,7 +152,7 @@
 # serve /metrics without a token
 #metrics-anonymous: false
 
-# maximum number of jobs with per-job metrics, in name order; 0 disables them
+# maximum number of jobs that get their own metrics, chosen in order of name; 0 disables per-job metrics
 #metrics-jobs: 10000
 
 # ---- Login with the company's accounts, and the audit log
@@ -160,40 +160,40 @@
 # URL of the OpenID Connect provider at which people log in; needs external-url
 #oidc-issuer: ""
 
-# id of the application that is registered there, with external-url and /v1/callback as its redirect URL
+# client id of Orrery at the OpenID Connect provider; register external-url followed by /v1/callback as the redirect URL
 #oidc-client-id: ""
 
-# secret of that application; none for a public client (reloadable)
+# client secret for oidc-client-id; leave it unset for a public client (reloadable)
 #oidc-client-secret: ""
 
-# claim that lists a person's groups, such as roles or realm_access.roles
+# name of the claim that lists a person's groups, such as roles or realm_access.roles
 #oidc-groups: "groups"
 
-# scope to ask the provider for, besides openid; repeatable (default: profile, email and, if the provider lists it, groups)
+# OAuth scope to request in addition to openid; repeatable (default: profile, email and, if the provider supports it, groups)
 #oidc-scopes: []
 
-# audience that an ID token without the claim azp may have, besides oidc-client-id
+# audience to accept in addition to oidc-client-id, in ID tokens that have no azp claim
 #oidc-trusted-audiences: []
 
 # domain that accounts must belong to, such as example.com; required with Google
 #oidc-domain: ""
 
-# CA certificates of the provider (default: the system's)
+# file of CA certificates for verifying the OpenID Connect provider (default: the system's CAs)
 #oidc-ca-file: ""
 
-# how long a login is valid, and so how long a person keeps the roles of a group that they have left
+# how long a login is valid; a person who leaves a group keeps the group's roles until the login expires
 #login-lasts: 12h
 
-# how a token of the role proxy describes people: id-token for Remote-Id-Token, or headers for Remote-User and Remote-Groups (default: headers, with a warning)
+# how a login proxy, whose token has the role proxy, identifies users: id-token (the header Remote-Id-Token) or headers (Remote-User and Remote-Groups); if unset, headers is used and orrery status warns
 #proxy-identity: ""
 
-# syslog receiver of this member's audit log, refusals included, as JSON: tls://host:6514 or tcp://host:514
+# syslog server that receives this member's audit log as JSON, including rejected requests: tls://host:6514 or tcp://host:514
 #audit-to: ""
 
-# CA certificates of that receiver (default: the system's)
+# file of CA certificates for verifying the syslog server in audit-to (default: the system's CAs)
 #audit-ca-file: ""
 
-# client certificate for that receiver
+# client certificate to present to the syslog server in audit-to
 #audit-cert-file: ""
 
 # private key of audit-cert-file
@@ -201,10 +201,10 @@
 
 # ---- Jobs on this member
 
-# number of jobs that run here concurrently; an HTTP call counts as 1/32; 0 is four per core, with a call as 1/128
+# number of jobs that this member runs concurrently; an HTTP call takes 1/32 of a slot; 0 means four slots per core, and a call then takes 1/128
 #slots: 0
 
-# name=amount that jobs can ask of this member with uses, such as gpu=2; cpu and memory are measured unless given
+# resource of this member that jobs can request with uses, as name=amount, such as gpu=2; cpu and memory are detected unless you set them
 #resources: {}
 
 # do not run shell jobs
@@ -213,16 +213,16 @@
 # refuse shell jobs that run as another user
 #disable-su: false
 
-# socket of Docker or Podman, such as unix:///run/docker.sock; enables the executor docker, and with it root access for everyone who can write jobs
+# socket of Docker or Podman, such as unix:///run/docker.sock; enables the executor docker, which gives root access to all users who may write jobs
 #docker: ""
 
-# namespace for the pods of jobs; enables the executor kubernetes, and with it that namespace's accounts and secrets for everyone who can write jobs
+# namespace for the pods of jobs; enables the executor kubernetes, which gives all users who may write jobs access to the namespace's service accounts and secrets
 #kubernetes-namespace: ""
 
-# kubeconfig file whose current context starts those pods (default: the service account of this member's pod)
+# kubeconfig file whose current context is used to start the pods of jobs (default: the service account of this member's pod)
 #kubeconfig: ""
 
-# user that jobs run as, user or user:group; jobs may select further users, comma-separated, with su; the agent must be allowed to switch to them
+# default user of jobs, as user or user:group, optionally followed by other users that jobs may select with su, comma-separated; the agent must be allowed to switch to these users
 #run-as: ""
 
 # environment variable that jobs inherit from the agent, besides PATH, HOME, LANG, TZ and the like; NAME* matches a prefix
@@ -231,7 +231,7 @@
 # additional plugin directory; plugins/ next to the configuration file and the program's directory are always searched (reloadable)
 #plugin-dir: []
 
-# what happens to running jobs when the agent stops: leave them running, wait for them, or end them
+# what happens to running jobs when the agent stops: leave (they keep running), wait (the agent waits for them) or end (they are stopped)
 #stop: "leave"
 
 # maximum duration of a graceful stop
@@ -246,10 +246,10 @@
 # how often the output of a running job is sent to the archive
 #spool-send-every: 1m
 
-# how long outputs of up to 1 KiB may wait to share one write to the archive; longer is cheaper
+# how long to collect outputs of up to 1 KiB, so that they share one write to the archive; a longer time means fewer requests
 #spool-pack-every: 5s
 
-# how much compressed output this server writes to the archive for one remote worker in a day; more waits on the worker
+# maximum compressed output per day that this server writes to the archive for one remote worker; further output waits on the worker
 #remote-output-per-day: 34359738368
 
 # maximum size of the recording of this member's latest decisions, for sim replay; 0 disables it
@@ -257,21 +257,21 @@
 
 # ---- Cluster-wide settings: use the same values on all servers
 
-# time zone of jobs that set none, such as Europe/Berlin; a changed value applies to the cluster
+# default time zone of jobs, such as Europe/Berlin; changing it changes the setting for the whole cluster
 #timezone: UTC
 
-# dkron: use Dkron's behaviour where it differs; a job's own compat takes precedence; a changed value applies to the cluster
+# set to dkron to use Dkron's behaviour where Orrery's differs; a job's own compat takes precedence; changing it changes the setting for the whole cluster
 #compat: ""
 
-# place jobs as Dkron does (part of compat: dkron): on all members that match their tags, unless the tags give a count
+# run each job on all members that match its tags, unless the tags give a count, as Dkron does; implied by compat: dkron
 #dkron-placement: false
 
 # ---- Logs
 
-# debug, info, warn or error (reloadable)
+# minimum level of log messages: debug, info, warn or error (reloadable)
 #log-level: "info"
 
-# text or json
+# format of the log: text or json
 #log-format: "text"
 
 # ---- Webhooks, for jobs without their own
@@ -279,10 +279,10 @@
 # URL to call after each execution (reloadable)
 #webhook-endpoint: ""
 
-# template of the request body (reloadable)
+# template of the request body for webhook-endpoint (reloadable)
 #webhook-payload: ""
 
-# request header, "Name: value" (reloadable)
+# request header for webhook-endpoint, as "Name: value" (reloadable)
 #webhook-headers: []
 
 # call webhook-endpoint only after failures (reloadable)
@@ -291,27 +291,27 @@
 # URL to call before each execution (reloadable)
 #pre-webhook-endpoint: ""
 
-# template of the request body (reloadable)
+# template of the request body for pre-webhook-endpoint (reloadable)
 #pre-webhook-payload: ""
 
-# request header, "Name: value" (reloadable)
+# request header for pre-webhook-endpoint, as "Name: value" (reloadable)
 #pre-webhook-headers: []
 
 # ---- Notifications by mail and through other services
 
-# service to notify, "NAME URL" or "NAME URL KEY"; NAME is slack, teams, discord, ntfy, mail, pagerduty, alertmanager, healthchecks, cronitor, heartbeat or webhook, and a chat or webhook gets incidents with -incidents after its NAME (reloadable)
+# service to notify, as "NAME URL" or "NAME URL KEY"; NAME is slack, teams, discord, ntfy, mail, pagerduty, alertmanager, healthchecks, cronitor, heartbeat or webhook; to send incidents instead of events to a chat or webhook, append -incidents to its NAME (reloadable)
 #notify: []
 
 # events to notify about for jobs that do not set notify.when: failure, recovery, missed, slow or late (default: all but slow) (reloadable)
 #notify-when: []
 
-# same as cronitor in notify: https://cronitor.link/p/KEY (reloadable)
+# Cronitor URL to notify, such as https://cronitor.link/p/KEY; the same as the service cronitor in notify (reloadable)
 #cronitor-endpoint: ""
 
-# mail server for the service mail, and for messages to the owner_email of jobs (reloadable)
+# SMTP server for notifications by mail, including those to the owner_email of jobs (reloadable)
 #mail-host: ""
 
-# port of the mail server; 465 uses TLS, others STARTTLS if offered; 0 is 587 with mail-username, else 25 (reloadable)
+# port of the mail server; port 465 uses TLS, and other ports use STARTTLS if the server offers it; 0 means 587 if mail-username is set, and 25 otherwise (reloadable)
 #mail-port: 0
 
 # user name for the mail server (reloadable)
@@ -320,19 +320,19 @@
 # password for the mail server (reloadable)
 #mail-password: ""
 
-# sender address (default: orrery@ and this host) (reloadable)
+# sender address of mail (default: orrery@ followed by this host's name) (reloadable)
 #mail-from: ""
 
-# template of the message, like webhook-payload (default: the reason and the last output) (reloadable)
+# template of the mail body, in the format of webhook-payload (default: the reason and the end of the output) (reloadable)
 #mail-payload: ""
 
-# prefix of the subject (reloadable)
+# text to put at the start of each mail's subject (reloadable)
 #mail-subject-prefix: ""
 
 # send mail only over TLS, to a mail server with a valid certificate (reloadable)
 #mail-require-tls: false
 
-# mail the owner_email of a job its incidents, instead of its executions (reloadable)
+# mail a job's owner_email when an incident begins and ends, instead of after executions (reloadable)
 #mail-incidents: false
 
 # send mail only about failures and recoveries (reloadable)

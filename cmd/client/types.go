@@ -204,8 +204,8 @@ type Execution struct {
 	Reason          string            `json:"reason,omitzero"` // why it ended or did not run
 	CreatedAt       time.Time         `json:"created_at,omitzero"`
 	Due             time.Time         `json:"due,omitzero"`
-	Date            string            `json:"date,omitzero"`       // the date that the run is for, such as 2027-05-06
-	Backfill        string            `json:"backfill,omitzero"`   // backfill that the run belongs to
+	Date            string            `json:"date,omitzero"`       // the date that the execution is for, such as 2027-05-06
+	Backfill        string            `json:"backfill,omitzero"`   // backfill that the execution belongs to
 	SkippedTo       time.Time         `json:"skipped_to,omitzero"` // end of a skipped span that starts at due
 	Skips           uint64            `json:"skips,omitzero"`      // number of skipped due times that this record covers
 	ExitCode        int               `json:"exit_code,omitzero"`
@@ -223,38 +223,38 @@ type Execution struct {
 	Failure         string            `json:"failure,omitzero"`           // with the reasons start_failed and restarted, and for an HTTP call: the cause in the words of its member, such as 'HTTP 500', if that has reported one
 	Excerpt         string            `json:"excerpt,omitzero"`           // plain text that explains a failure better than the end of output: the last lines of stdout and then of stderr, or the status and the start of an HTTP response
 	OutputHasReason bool              `json:"output_has_reason,omitzero"` // the first line of output says why it failed, and the job's own output follows
-	JobVersion      uint64            `json:"job_version,omitzero"`       // version of the job that it runs; it follows edits until it has members
+	JobVersion      uint64            `json:"job_version,omitzero"`       // version of the job that it runs; edits of the job apply until the execution is assigned to members
 	Wait            string            `json:"wait,omitzero"`              // the condition that it waits for (wait_for, disabled, pause, schedule_paused, overlap, backfill, resources, scope, member, retry, ping, turn, approval)
 	Awaits          []string          `json:"awaits,omitzero"`            // with the wait wait_for: the jobs that have not ended as required on its date
 	WaitsFor        string            `json:"waits_for,omitzero"`         // the wait in words
 	RetryAt         time.Time         `json:"retry_at,omitzero"`          // time of the next attempt, in state backoff
 	Children        []Child           `json:"children,omitzero"`          // executions that this one triggered; only when a single execution is requested
 	Values          []Value           `json:"values,omitzero"`            // its parameters; only for a single execution, and in lists with limit
-	Results         map[string]string `json:"results,omitzero"`           // what its last attempt hands to the jobs that need it
+	Results         map[string]string `json:"results,omitzero"`           // results that its last attempt passes to the jobs that need it
 	Booking         string            `json:"booking,omitzero"`           // key of its booking
 	Source          string            `json:"source,omitzero"`            // the call, file or topic that booked it
 	Trigger         string            `json:"trigger,omitzero"`           // the kind of that source (webhook, file, message)
 	Caller          string            `json:"caller,omitzero"`            // who called the webhook: the name of the secret with the key, and the address
 	Repairs         string            `json:"repairs,omitzero"`           // execution that this one replaces
 	RepairedBy      string            `json:"repaired_by,omitzero"`
-	Owed            bool              `json:"owed,omitzero"`         // no run for another date, or with other values, makes up for it
-	Dismissed       bool              `json:"dismissed,omitzero"`    // a person has let its work go
+	Owed            bool              `json:"owed,omitzero"`         // its work is owed: no execution for another date, or with other values, makes up for it
+	Dismissed       bool              `json:"dismissed,omitzero"`    // a user has dismissed its work
 	Marked          bool              `json:"marked,omitzero"`       // it was marked as done, and did not run
 	By              string            `json:"by,omitzero"`           // name of the API token that started, booked, retried or marked it
-	Pause           string            `json:"pause,omitzero"`        // pause that holds or skipped it, or that its failure began
+	Pause           string            `json:"pause,omitzero"`        // pause that holds or skipped it, or that began because it failed
 	Progress        *Progress         `json:"progress,omitzero"`     // set once an execution with each, parallel or stop_after has begun. This element then stands for all its items, and has no member or attempts
 	Item            string            `json:"item,omitzero"`         // set if this element is one of those items: its text, or the name of its member
 	Problem         string            `json:"problem,omitzero"`      // what is wrong with its list or its values, if that has kept all items from starting
-	Index           *int              `json:"index,omitzero"`        // of an item: its position in the list of the run, from 0
-	ItemState       string            `json:"item_state,omitzero"`   // of an item: where it stands in the run (open, succeeded, done, skipped, failed, lost, cancelled, not_started, awaited, away)
+	Index           *int              `json:"index,omitzero"`        // of an item: its position in the whole list, from 0
+	ItemState       string            `json:"item_state,omitzero"`   // of an item: its state, including the effect of earlier executions (open, succeeded, done, skipped, failed, lost, cancelled, not_started, awaited, away)
 	Earlier         string            `json:"earlier,omitzero"`      // of an item that this execution does not run: the id under which it last ran
 	Chosen          bool              `json:"chosen,omitzero"`       // a person has chosen its items
-	ChosenItems     []string          `json:"chosen_items,omitzero"` // those items or members, unless it has started; may be absent in lists
-	PartOfList      bool              `json:"part_of_list,omitzero"` // its run, or the first of its chain, was started for chosen items
-	FollowUp        bool              `json:"follow_up,omitzero"`    // it is for items that have succeeded late in the job that it follows
-	Completes       bool              `json:"completes,omitzero"`    // it is for members that were away from an execution that has succeeded; no job runs after it
-	Approval        *Approval         `json:"approval,omitzero"`     // absent unless it has asked for one
-	Cost            *Cost             `json:"cost,omitzero"`         // of all ended attempts, and of all items if it stands for them; absent if none was measured
+	ChosenItems     []string          `json:"chosen_items,omitzero"` // the chosen items or members, until the execution starts; may be absent in lists
+	PartOfList      bool              `json:"part_of_list,omitzero"` // this execution, or the first of its chain, was started for chosen items only
+	FollowUp        bool              `json:"follow_up,omitzero"`    // it is an extra execution for items that succeeded later in the upstream job
+	Completes       bool              `json:"completes,omitzero"`    // it runs on members that were unavailable for an earlier, successful execution; no downstream job runs after it
+	Approval        *Approval         `json:"approval,omitzero"`     // absent unless the execution has requested an approval
+	Cost            *Cost             `json:"cost,omitzero"`         // CPU time and memory of all ended attempts, and of all items if this element represents them; absent if none was measured
 }
 
 // Parent is an execution that triggered this one.
@@ -289,16 +289,16 @@ type Value struct {
 	Name      string `json:"name,omitzero"`
 	Text      string `json:"text,omitzero"` // [redacted] if it is secret
 	Secret    bool   `json:"secret,omitzero"`
-	Source    string `json:"source,omitzero"`    // given for this run, a result of a needed job, a parameter of the chain's first run, the default, or the item (given, result, root, default, item)
-	Job       string `json:"job,omitzero"`       // of a result
-	Execution string `json:"execution,omitzero"` // of a result
+	Source    string `json:"source,omitzero"`    // given for this execution, a result of a needed job, a parameter of the chain's first execution, the default, or the item (given, result, root, default, item)
+	Job       string `json:"job,omitzero"`       // with the source result: the job that produced it
+	Execution string `json:"execution,omitzero"` // with the source result: the execution that produced it
 }
 
 // Progress counts the items of an execution by their state. With Parallel or StopAfter, members count as items.
 type Progress struct {
 	Text       string    `json:"text,omitzero"`  // the counts in words, such as '9 of 12 items succeeded, 3 failed'
 	Of         string    `json:"of,omitzero"`    // what is counted (item, member)
-	Total      int       `json:"total,omitzero"` // that this execution runs
+	Total      int       `json:"total,omitzero"` // number of items or members that this execution runs
 	Succeeded  int       `json:"succeeded,omitzero"`
 	Failed     int       `json:"failed,omitzero"`  // failed or were lost, with no retry left
 	Running    int       `json:"running,omitzero"` // run, or wait to retry
@@ -306,32 +306,32 @@ type Progress struct {
 	Cancelled  int       `json:"cancelled,omitzero"`
 	NotStarted int       `json:"not_started,omitzero"` // ended without an attempt, as after stop_after
 	Failures   []Failure `json:"failures,omitzero"`    // the first 10 that failed; absent in lists
-	Settled    int       `json:"settled,omitzero"`     // beyond total: have succeeded earlier, or were marked as done or skipped
-	Left       int       `json:"left,omitzero"`        // beyond total: did not succeed earlier, and need a retry
-	Awaited    int       `json:"awaited,omitzero"`     // beyond total: have not succeeded in the job whose items it follows
-	Away       int       `json:"away,omitzero"`        // beyond total: members that were absent when the roll started
+	Settled    int       `json:"settled,omitzero"`     // not counted in total: those that succeeded earlier, or were marked as done or skipped
+	Left       int       `json:"left,omitzero"`        // not counted in total: those that did not succeed earlier, and need a retry
+	Awaited    int       `json:"awaited,omitzero"`     // not counted in total: those that have not succeeded in the upstream job
+	Away       int       `json:"away,omitzero"`        // not counted in total: members that were absent when the roll started
 	Canary     bool      `json:"canary,omitzero"`      // it is in a step of parallel that must succeed before more start
 }
 
 // Approval is the question whether an execution may start, and its answer.
 type Approval struct {
-	State          string            `json:"state,omitzero"` // withdrawn: the execution has ended otherwise, without an answer (waiting, approved, rejected, expired, withdrawn)
-	Role           string            `json:"role,omitzero"`  // that an answer needs (run, write, admin)
+	State          string            `json:"state,omitzero"` // withdrawn: the execution ended before anybody approved or rejected it (waiting, approved, rejected, expired, withdrawn)
+	Role           string            `json:"role,omitzero"`  // the role that is needed to approve or reject (run, write, admin)
 	SecondPerson   bool              `json:"second_person,omitzero"`
 	Barred         []string          `json:"barred,omitzero"` // with second_person: who cannot approve
 	AskedAt        time.Time         `json:"asked_at,omitzero"`
-	Until          time.Time         `json:"until,omitzero"`       // when the question expires
-	Digest         string            `json:"digest,omitzero"`      // of what is approved; send it with the answer
-	AskedAgain     int               `json:"asked_again,omitzero"` // how often a change has renewed the question
-	Items          []string          `json:"items,omitzero"`       // the first of those that it would run; the execution's list of items has all, with their values
+	Until          time.Time         `json:"until,omitzero"`       // when the request for approval expires
+	Digest         string            `json:"digest,omitzero"`      // digest of what would run; send it when you approve or reject
+	AskedAgain     int               `json:"asked_again,omitzero"` // how often approval was requested again because of a change
+	Items          []string          `json:"items,omitzero"`       // the first of the items that the execution would run; its list of items has all of them, with their values
 	ItemCount      int               `json:"item_count,omitzero"`
-	By             string            `json:"by,omitzero"` // who has answered
+	By             string            `json:"by,omitzero"` // who approved or rejected the execution
 	At             time.Time         `json:"at,omitzero"` // time of the answer
 	Note           string            `json:"note,omitzero"`
-	CannotApprove  string            `json:"cannot_approve,omitzero"`  // why the caller may not; only for a single execution that waits
+	CannotApprove  string            `json:"cannot_approve,omitzero"`  // why the caller may not approve; only when a single waiting execution is requested
 	CannotReject   string            `json:"cannot_reject,omitzero"`   // likewise
-	Cautions       []string          `json:"cautions,omitzero"`        // other executions of the job that are newer or have the same values, in a sentence each; likewise
-	ExecutorConfig map[string]string `json:"executor_config,omitzero"` // what would run, with the arguments of the command; likewise, and only for a caller who may approve but not write the job
+	Cautions       []string          `json:"cautions,omitzero"`        // other executions of the job that are newer or have the same values, in a sentence each; only when a single waiting execution is requested
+	ExecutorConfig map[string]string `json:"executor_config,omitzero"` // what would run, with the arguments of the command; only when a single waiting execution is requested, and only for a caller who may approve but not write the job
 }
 
 // Cost is what the processes of a command have used.
@@ -344,7 +344,7 @@ type Cost struct {
 // Failure is an item that has failed.
 type Failure struct {
 	ID     string `json:"id,omitzero"`     // such as 17.3
-	Name   string `json:"name,omitzero"`   // of the item, shortened
+	Name   string `json:"name,omitzero"`   // name of the item, shortened
 	Ending string `json:"ending,omitzero"` // such as 'exit code 3'
 }
 
@@ -376,27 +376,27 @@ type Archive struct {
 	Addressing    string       `json:"addressing,omitzero"`
 	SSE           string       `json:"sse,omitzero"`
 	SSEKMSKeyID   string       `json:"sse_kms_key_id,omitzero"`
-	ID            string       `json:"id,omitzero"`             // of the history, which the storage must show; it stays when the archive moves or the cluster is rebuilt
+	ID            string       `json:"id,omitzero"`             // id of the cluster's history, which the storage must contain; it does not change when the archive moves or the cluster is rebuilt
 	Waiting       uint64       `json:"waiting,omitzero"`        // number of executions and audit entries that are not written yet
 	WaitingBytes  int64        `json:"waiting_bytes,omitzero"`  // their size in the servers' memory
-	Flushing      bool         `json:"flushing,omitzero"`       // what waited at the latest flush, or the history from before the setting, is still being written
+	Flushing      bool         `json:"flushing,omitzero"`       // history that was pending at the latest flush, or that predates the archive, is still being written
 	WrittenAt     time.Time    `json:"written_at,omitzero"`     // when the latest file was written
 	OutputWaiting int          `json:"output_waiting,omitzero"` // number of attempts whose output waits on members; flushing does not cover it
-	OutputWaited  Duration     `json:"output_waited,omitzero"`  // how long the oldest has waited, in whole seconds
-	OutputSending bool         `json:"output_sending,omitzero"` // the member with the oldest is sending output, and none of its writes has failed lately
-	OutputMembers []string     `json:"output_members,omitzero"` // the members on which it waits
+	OutputWaited  Duration     `json:"output_waited,omitzero"`  // how long the oldest output has waited, in whole seconds
+	OutputSending bool         `json:"output_sending,omitzero"` // the member with the oldest output is sending, and none of its writes has failed lately
+	OutputMembers []string     `json:"output_members,omitzero"` // the members on which output waits
 	Unreachable   []string     `json:"unreachable,omitzero"`    // the members that cannot be asked whether output waits
-	Error         string       `json:"error,omitzero"`          // why the last write or check of the storage failed; it is retried without end
+	Error         string       `json:"error,omitzero"`          // why the last write or check of the storage failed; it is retried indefinitely
 	FailingSince  time.Time    `json:"failing_since,omitzero"`
 	Failures      uint64       `json:"failures,omitzero"` // number of failed writes in a row
-	Dropped       *ArchiveLoss `json:"dropped,omitzero"`  // what gave way because too much waited
-	Warnings      []string     `json:"warnings,omitzero"` // about the request
+	Dropped       *ArchiveLoss `json:"dropped,omitzero"`  // history that was dropped because too much was waiting to be archived
+	Warnings      []string     `json:"warnings,omitzero"` // warnings about the request
 }
 
 // ArchiveLoss counts what is missing in an archive.
 type ArchiveLoss struct {
 	Executions   uint64    `json:"executions,omitzero"`
 	AuditEntries uint64    `json:"audit_entries,omitzero"`
-	From         time.Time `json:"from,omitzero"` // time of the earliest
-	To           time.Time `json:"to,omitzero"`   // time of the latest
+	From         time.Time `json:"from,omitzero"` // time of the earliest dropped entry
+	To           time.Time `json:"to,omitzero"`   // time of the latest dropped entry
 }

@@ -27,7 +27,7 @@ func TestAProfileWithARoleIsRefusedButStopsNoArchive(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	const role, warning = "role_arn = arn:aws:iam::1:role/a", "uses other credentials"
+	const role, warning = "role_arn = arn:aws:iam::1:role/a", "does not access the archive with the credentials"
 	at := map[string]string{"url": s3.Location.URL, "endpoint": s3.Location.Endpoint, "region": s3.Location.Region}
 	r := startWith(t, agent.Options{Config: devConfig(t)})
 	wantRefusal := func() {

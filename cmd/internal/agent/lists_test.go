@@ -232,5 +232,5 @@ func TestTheAuditLogHasWhatARebuildHasLost(t *testing.T) {
 		}
 	}
 	r.listIs("/v1/audit?_end=2&job=renamed", slices.Concat(all[1:2], ofJob), api.GapLost)
-	r.findsNo("/v1/executions?limit=5&job=mistyped", "may lie in a gap")
+	r.findsNo("/v1/executions?limit=5&job=mistyped", "may fall into a gap")
 }

@@ -125,9 +125,9 @@ func TestAWorkerComesBackWithWhatWasLost_long(t *testing.T) {
 	becomes("charge", "backoff")
 	becomes("export", "lost")
 	becomes("sync", "lost")
-	s.gets("/v1/executions/"+syncing+"/why", "may still come back with the result")
-	s.gets("/v1/attention?job=export", "which may come back with the result")
-	s.gets("/v1/attention?job=load", "which may come back with the result")
+	s.gets("/v1/executions/"+syncing+"/why", "may still reconnect and report the result")
+	s.gets("/v1/attention?job=export", "which may reconnect and report the result")
+	s.gets("/v1/attention?job=load", "which may reconnect and report the result")
 	repairs := map[string]string{}
 	for _, job := range []string{"export", "sync"} {
 		repairs[job] = decoded[[]api.Execution](s, "POST", "/v1/executions/"+latest(job).ID+"/retry")[0].ID
@@ -137,7 +137,7 @@ func TestAWorkerComesBackWithWhatWasLost_long(t *testing.T) {
 
 	line.setDown(false)
 	for _, id := range repairs {
-		s.gets("/v1/executions/"+id+"/why", "the member came back with the lost execution")
+		s.gets("/v1/executions/"+id+"/why", "the member reconnected and reported the lost execution")
 	}
 	becomes("charge", "succeeded")
 	becomes("export", "succeeded")
@@ -196,7 +196,7 @@ func TestAWorkerComesBackAfterItsLossesAreFinal_long(t *testing.T) {
 	line.setDown(true)
 	save(t, filepath.Join(dir, "cut"), "")
 	for _, id := range lost {
-		s.gets("/v1/executions/"+id+"/why", "may still come back with the result")
+		s.gets("/v1/executions/"+id+"/why", "may still reconnect and report the result")
 	}
 	retry("repeated")
 	retry("continued")
@@ -204,7 +204,7 @@ func TestAWorkerComesBackAfterItsLossesAreFinal_long(t *testing.T) {
 	s.must("POST", "/v1/executions/"+lost["marked"]+"/done", map[string]any{})
 	skipped := retry("skipped")
 	s.gets("/v1/executions/"+skipped+"/why", "It was skipped")
-	s.gets("/v1/attention?job=skipped", "which may come back with the result")
+	s.gets("/v1/attention?job=skipped", "which may reconnect and report the result")
 	s.warns("/v1/jobs/warned/bookings/k/retry", "may have done its work")
 	repair := decoded[api.Booking](s, "GET", "/v1/jobs/warned/bookings/k").Execution
 	s.warns("/v1/jobs/warned/executions/"+lost["warned"]+"/cancel", "Its repair, execution "+repair+", is not cancelled")

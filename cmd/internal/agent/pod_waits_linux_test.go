@@ -74,7 +74,7 @@ func TestPeopleAreToldWhatHappensToPods_kubernetes(t *testing.T) {
 	owner.gets(away+"/why", "Pods that have started continue without m4")
 	owner.gets(away+"/why", `"rule":"on_lost: wait","unsaid":true`)
 	front.gets("/v1/status", "m4 does not answer; pods that have started continue")
-	owner.gets(away+"/why", "see with orrery pod list --namespace")
+	owner.gets(away+"/why", "run orrery pod list --namespace")
 	checkEndedPods(front, remote)
 
 	mistyped := workerConfig(t, front.api, front.workerToken("second", "1h"),
@@ -108,12 +108,12 @@ func TestPeopleAreToldWhatHappensToPods_kubernetes(t *testing.T) {
 	})
 	for member, want := range map[string]bool{"m4": true, "w1": true, "w2": false} {
 		warnings := front.warningsOfDeleting(member)
-		if strings.Contains(warnings, "may have done their work") != want {
+		if strings.Contains(warnings, "may have finished or may still be running") != want {
 			t.Errorf("deleting %s: warnings %s; want one: %v", member, warnings, want)
 		}
 	}
 	front.gets(away+"/why", "but its pod may have done the work")
-	front.gets("/v1/attention?job=away", "its pod may have done the work")
+	front.gets("/v1/attention?job=away", "its pod may have finished or may still be running")
 }
 
 // warningsOfDeleting deletes a member.

@@ -82,7 +82,7 @@ func TestCallsThatAllGet401NeedAttention_long(t *testing.T) {
 	call(all[1], "Bearer former", http.StatusUnauthorized)
 	call(all[2], "Bearer former", http.StatusUnauthorized)
 	call(all[3], "", http.StatusUnauthorized)
-	all[0].gets("/v1/status", "deploy has a trigger that does not work: its last 3 calls or more got 401")
+	all[0].gets("/v1/status", "deploy has a trigger that does not work: at least the last 3 calls were refused with status 401")
 	call(all[0], "Bearer "+key, http.StatusAccepted)
 	all[3].gets("/v1/status", `"well":true`)
 }
@@ -118,7 +118,7 @@ func TestAStuckRunReachesSharedReceiversWhateverTheirList_long(t *testing.T) {
 	}
 	r.gets("/v1/status", `"attention_kinds":{"stuck":2}`)
 	got := posts.String()
-	if !strings.Contains(got, "runs skipped behind it") || strings.Contains(got, "/own ") || strings.Contains(got, "busy") {
+	if !strings.Contains(got, "executions skipped because of it") || strings.Contains(got, "/own ") || strings.Contains(got, "busy") {
 		t.Errorf("posted %s", got)
 	}
 }

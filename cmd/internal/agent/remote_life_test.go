@@ -118,7 +118,7 @@ func TestNoPlainRetryIsAdvisedForTheJobOfADeletedWorker_long(t *testing.T) {
 	s.must("DELETE", "/v1/members/w1", nil)
 	w.exitsWith("was removed")
 	succeed(s.publicClient().Wait(t.Context(), run))
-	s.gets("/v1/status", "its member was deleted, and may have done the work")
+	s.gets("/v1/status", "its member was deleted, so the command may have finished")
 }
 
 func TestAnEphemeralWorkerReportsTheOutputThatItGivesUp(t *testing.T) {
@@ -134,6 +134,6 @@ func TestAnEphemeralWorkerReportsTheOutputThatItGivesUp(t *testing.T) {
 	w.stopCleanly()
 	s.lists("gone", unlisted)
 	bucket.Resume()
-	s.gets("/v1/status", "w1 shut down before it had sent its output to the archive (attempts: 1)")
+	s.gets("/v1/status", "w1 shut down before it had sent its output to the archive (attempts affected: 1)")
 	s.responseHas("/v1/jobs/tills/executions/"+id+"/output?follow=true", "w1 shut down for good before it had sent")
 }

@@ -97,7 +97,7 @@ var reasonCases = map[orrery.Reason]reasonCase{
 	},
 	orrery.ReasonUnmet: {
 		func(a *reasonAgent) { a.waitForImport(fields{"start_deadline": "1s"}) },
-		"It was skipped because it waited in vain for import.\nThe job sets start_deadline: 1s.",
+		"It was skipped because it gave up waiting for import.\nThe job sets start_deadline: 1s.",
 	},
 	orrery.ReasonExit: {
 		func(a *reasonAgent) { a.putAndRun("exit 3", nil) },
@@ -311,7 +311,7 @@ func TestWhyKnowsWhatHoldsRunsBack(t *testing.T) {
 					return strings.Contains(a.must("GET", "/v1/executions?job=import", nil), `"failed"`)
 				})
 			},
-			"It is waiting for import. The latest run of import for DATE ended as failed; to repeat it: orrery job run import --date DATE. To start it anyway: orrery execution release 1.",
+			"It is waiting for import. The latest execution of import for DATE ended as failed; to repeat it: orrery job run import --date DATE. To start it anyway: orrery execution release 1.",
 		},
 		"backfill": {
 			func(a *reasonAgent) {
@@ -319,7 +319,7 @@ func TestWhyKnowsWhatHoldsRunsBack(t *testing.T) {
 				a.must("POST", "/v1/backfills", fields{"jobs": []string{"a"}, "from": "2020-01-01", "to": "2021-01-01"})
 				a.execution = "2"
 			},
-			"It is waiting for its turn: other runs of the job go first, and so do earlier ones of its backfill. It is the run for DATE in backfill 1.",
+			"It is waiting for its turn: the job's other executions go first, and so do earlier executions of its backfill. It is the run for DATE in backfill 1.",
 		},
 	} {
 		t.Run(name, func(t *testing.T) { c.run(t, orrery.ReasonNone) })
@@ -367,7 +367,7 @@ func TestWhyKnowsWhatARunIsFor(t *testing.T) {
 				a.must("POST", "/v1/jobs/a/bookings", fields{})
 				a.question = "/v1/jobs/a/why"
 			},
-			"The job has no due times: it only runs manually. Bookings that wait: 1, the first for TIME. They wait until the job is enabled.\nThe job sets schedule: @manually.",
+			"The job has no due times: it only runs manually. Waiting bookings: 1, the first due at TIME. They wait until the job is enabled.\nThe job sets schedule: @manually.",
 		},
 		"repaired": {
 			func(a *reasonAgent) {
@@ -391,7 +391,7 @@ func TestWhyKnowsWhatARunIsFor(t *testing.T) {
 				a.put("a", "exit 3", fields{"schedule": "@every 1s", "pause_after": 1})
 				a.execution = a.await("the pause", func(x api.Execution) bool { return x.Pause != "" }).ID
 			},
-			"Attempt 1 of 1 failed on n1 with exit code 3. After this failure, pause_after began the pause failing-a, which lasts until a run succeeds or it is resumed." + noRetries,
+			"Attempt 1 of 1 failed on n1 with exit code 3. After this failure, pause_after began the pause failing-a, which lasts until an execution succeeds or it is resumed." + noRetries,
 		},
 		"resource": {
 			func(a *reasonAgent) {

@@ -58,7 +58,7 @@ func TestManyGapsFitInAHeader(t *testing.T) {
 		"some history of job a is missing from 2027-03-01T01:00:00Z to 2027-03-01T02:00:00Z (executions: 1): " +
 			"of_a_later_release",
 		"some history is missing from 2027-03-01T00:00:00Z to 2027-05-23T07:00:00Z (executions: 1000): " +
-			"runs with history: 0 are not kept",
+			"executions of jobs with history: 0 are not kept",
 	}
 	if got := s.WithoutFiles(nil).Warnings(); !slices.Equal(got, want) {
 		t.Errorf("got %q", got)

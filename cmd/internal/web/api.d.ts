@@ -6,7 +6,7 @@ export interface Acknowledgement {
   at: string;
   /** if the problem continues or happens again, or the work is owed, it needs attention again from then */
   until: string;
-  /** no success ends it early */
+  /** a successful execution does not end the acknowledgement early */
   lasting?: boolean;
 }
 
@@ -18,35 +18,35 @@ export interface Agent {
 }
 
 export interface Approval {
-  /** withdrawn: the execution has ended otherwise, without an answer */
+  /** withdrawn: the execution ended before anybody approved or rejected it */
   state: "waiting" | "approved" | "rejected" | "expired" | "withdrawn";
-  /** that an answer needs */
+  /** the role that is needed to approve or reject */
   role: "run" | "write" | "admin";
   second_person?: boolean;
   /** with second_person: who cannot approve */
   barred?: Array<string>;
   asked_at: string;
-  /** when the question expires */
+  /** when the request for approval expires */
   until: string;
-  /** of what is approved; send it with the answer */
+  /** digest of what would run; send it when you approve or reject */
   digest: string;
-  /** how often a change has renewed the question */
+  /** how often approval was requested again because of a change */
   asked_again?: number;
-  /** the first of those that it would run; the execution's list of items has all, with their values */
+  /** the first of the items that the execution would run; its list of items has all of them, with their values */
   items?: Array<string>;
   item_count?: number;
-  /** who has answered */
+  /** who approved or rejected the execution */
   by?: string;
   /** time of the answer */
   at?: string;
   note?: string;
-  /** why the caller may not; only for a single execution that waits */
+  /** why the caller may not approve; only when a single waiting execution is requested */
   cannot_approve?: string;
   /** likewise */
   cannot_reject?: string;
-  /** other executions of the job that are newer or have the same values, in a sentence each; likewise */
+  /** other executions of the job that are newer or have the same values, in a sentence each; only when a single waiting execution is requested */
   cautions?: Array<string>;
-  /** what would run, with the arguments of the command; likewise, and only for a caller who may approve but not write the job */
+  /** what would run, with the arguments of the command; only when a single waiting execution is requested, and only for a caller who may approve but not write the job */
   executor_config?: Record<string, string>;
 }
 
@@ -67,43 +67,43 @@ export interface Archive {
   addressing?: string;
   sse?: string;
   sse_kms_key_id?: string;
-  /** of the history, which the storage must show; it stays when the archive moves or the cluster is rebuilt */
+  /** id of the cluster's history, which the storage must contain; it does not change when the archive moves or the cluster is rebuilt */
   id?: string;
   /** number of executions and audit entries that are not written yet */
   waiting: number;
   /** their size in the servers' memory */
   waiting_bytes: number;
-  /** what waited at the latest flush, or the history from before the setting, is still being written */
+  /** history that was pending at the latest flush, or that predates the archive, is still being written */
   flushing?: boolean;
   /** when the latest file was written */
   written_at?: string;
   /** number of attempts whose output waits on members; flushing does not cover it */
   output_waiting?: number;
-  /** how long the oldest has waited, in whole seconds */
+  /** how long the oldest output has waited, in whole seconds */
   output_waited?: string;
-  /** the member with the oldest is sending output, and none of its writes has failed lately */
+  /** the member with the oldest output is sending, and none of its writes has failed lately */
   output_sending?: boolean;
-  /** the members on which it waits */
+  /** the members on which output waits */
   output_members?: Array<string>;
   /** the members that cannot be asked whether output waits */
   unreachable?: Array<string>;
-  /** why the last write or check of the storage failed; it is retried without end */
+  /** why the last write or check of the storage failed; it is retried indefinitely */
   error?: string;
   failing_since?: string;
   /** number of failed writes in a row */
   failures?: number;
-  /** what gave way because too much waited */
+  /** history that was dropped because too much was waiting to be archived */
   dropped?: ArchiveLoss | null;
-  /** about the request */
+  /** warnings about the request */
   warnings?: Array<string>;
 }
 
 export interface ArchiveLoss {
   executions: number;
   audit_entries: number;
-  /** time of the earliest */
+  /** time of the earliest dropped entry */
   from: string;
-  /** time of the latest */
+  /** time of the latest dropped entry */
   to: string;
 }
 
@@ -135,39 +135,39 @@ export interface Attention {
   since?: string;
   /** when it last happened; now if it continues */
   at: string;
-  /** the job's execution that shows it; it may have left the history */
+  /** the execution that has the problem; it may no longer be in the history */
   execution?: string;
   /** stuck: the execution has started */
   running?: boolean;
   /** last line of that execution's output */
   last_line?: string;
-  /** absent unless the job's last run failed or was lost */
+  /** absent unless the job's last execution failed or was lost */
   failing?: Streak | null;
-  /** latest runs, newest first; only in an overview */
+  /** latest executions, newest first; only in an overview */
   recent?: Array<Run>;
-  /** no run for another date, or with other values, ends it */
+  /** the work is owed: an execution for another date, or with other values, does not resolve the problem */
   owed?: boolean;
-  /** that the owed or late work is for */
+  /** the date that the owed or late work is for */
   date?: string;
-  /** of owed work that is for one of several due times on its date */
+  /** due time of the owed work, if its date has several */
   due?: string;
-  /** that were given for the owed work; secret ones are masked */
+  /** parameter values that were given for the owed work; secret ones are masked */
   params?: Record<string, string>;
   /** the key of the booking, file, call or message that the owed work is for */
   booking?: string;
-  /** it sums up this many failed or held bookings */
+  /** number of failed or held bookings that this entry covers */
   bookings?: number;
-  /** older entries of the job that only the list for that job has */
+  /** number of older entries of the job, which appear only in the list for that job */
   more?: number;
-  /** a dismissal ends it */
+  /** dismissing the work resolves the problem */
   dismissible?: boolean;
-  /** of stranded work that has no execution: one before it in its chain, by which to dismiss it */
+  /** for stranded work that has no execution: the id of an upstream execution, to use when dismissing the work */
   behind?: string;
-  /** the ID of the finding that has caused it, such as member:db1; to acknowledge that finding covers this entry */
+  /** the ID of the finding that has caused it, such as member:db1; acknowledging that finding also covers this entry */
   under?: string;
-  /** other jobs that the same cure lets run */
+  /** other jobs that can run once the same cure is applied */
   stranded?: Array<string>;
-  /** the stranded jobs that a new run in place of the cure would leave waiting */
+  /** the stranded jobs that would keep waiting if you started a new execution instead of applying the cure */
   joins?: Array<string>;
   /** absent unless somebody has acknowledged it */
   acknowledged?: Acknowledgement | null;
@@ -206,7 +206,7 @@ export interface AuditRow {
 
 export interface AwayWorker {
   name: string;
-  /** absent for the first seconds */
+  /** when the absence began; not set during its first seconds */
   since?: string;
 }
 
@@ -218,11 +218,11 @@ export interface BackfillJob {
   from?: string;
   /** last date */
   to?: string;
-  /** 0 if the job has no backfill, or no run in it */
+  /** 0 if the job has no backfill, or no execution in it */
   total: number;
   /** earliest due time; only in the response to a start */
   first?: string;
-  /** latest due time, likewise */
+  /** latest due time; only in the response to a start */
   last?: string;
   waiting: number;
   running: number;
@@ -231,19 +231,19 @@ export interface BackfillJob {
   failed: number;
   /** cancelled or skipped */
   cancelled: number;
-  /** dates on which a run failed, or was lost, cancelled or skipped */
+  /** dates on which an execution failed, or was lost, cancelled or skipped */
   failed_dates?: Array<string>;
   /** all jobs of the backfill, with those that run after the named ones */
   jobs?: Array<string>;
   /** those of the jobs that have failed_dates */
   failed_jobs?: Array<string>;
-  /** runs of any of those jobs are still to end */
+  /** at least one of those jobs has unfinished executions */
   open?: boolean;
-  /** of total, the repairs of earlier executions; only in the response to a start */
+  /** how many of the total are repairs of earlier executions; only in the response to a start */
   repairs?: number;
   /** those of failed_dates whose work has since been done or dismissed, or is under way; absent while open */
   settled_dates?: Array<string>;
-  /** dates on which any of the jobs runs again without need; only in the response to a start with failed */
+  /** dates on which any of the jobs runs again unnecessarily; only in the response to a start with failed */
   repeated_dates?: Array<string>;
 }
 
@@ -271,13 +271,13 @@ export interface Booking {
   at: string;
   /** held: it may have run before a restore, and waits to be released or discarded */
   state: "waiting" | "held" | "started" | "succeeded" | "failed" | "lost" | "cancelled" | "skipped";
-  /** its run, or the last repair of that; absent while it waits, or if it was cancelled */
+  /** the booking's execution, or the latest repair of that execution; absent while it waits, or if it was cancelled */
   execution?: string;
-  /** why its run did not succeed, as in an execution */
+  /** why its execution did not succeed, as in an execution */
   reason?: string;
   /** why the values of its call, file or message do not fit the job */
   error?: string;
-  /** while it waits, and after a run that did not succeed; otherwise its execution has them */
+  /** parameter values; present while the booking waits, and after an execution that did not succeed; otherwise its execution has them */
   values?: Array<Value>;
   /** the call, file or topic; absent if a user booked it */
   source?: string;
@@ -289,16 +289,16 @@ export interface Booking {
   member?: string;
   /** name of the API token */
   by?: string;
-  /** its run whose end a restore did not know, until it has another; a retry of that, or marking it as done, settles the booking too */
+  /** the booking's execution whose outcome was unknown at a restore, until the booking gets a new one; retrying that execution, or marking it as done, also resolves the booking */
   interrupted?: string;
 }
 
 export interface BulkDone {
   /** in the order of the request */
   results: Array<BulkResult>;
-  /** number of jobs */
+  /** number of jobs for which the action succeeded */
   done: number;
-  /** number of jobs */
+  /** number of jobs for which the action failed */
   failed: number;
 }
 
@@ -357,14 +357,14 @@ export interface ChainNode {
   disabled: boolean;
   /** outcome of the last execution */
   status: "" | "success" | "failed";
-  /** state of the latest run */
+  /** state of the latest execution */
   state?: "running" | "backoff" | "cancelling" | "succeeded" | "failed" | "lost" | "cancelled";
   /** latest run */
   execution?: string;
-  /** when the latest run ended or, while it runs, when it started */
+  /** when the latest execution ended or, while it runs, when it started */
   at?: string;
   schedule_text: string;
-  /** when the job must start for finish to hold */
+  /** when the job must start to meet the deadline in finish */
   latest_start?: string;
   /** the job is on the critical path */
   critical?: boolean;
@@ -396,7 +396,7 @@ export interface ChainRuns {
   runs: Array<ChainRun>;
   /** more distant jobs are omitted */
   cut: boolean;
-  /** wait_for links some of the jobs, so each run is all that ran for one date */
+  /** wait_for links some of the jobs, so each run of the chain consists of all executions for one date */
   by_date?: boolean;
 }
 
@@ -427,11 +427,11 @@ export interface Change {
   next?: Array<Occurrence>;
   /** if next is requested: the events that people are notified of, by the settings of the job, its scope or the cluster */
   notify_when?: Array<string>;
-  /** runs that have not started: they follow an update, and a deletion cancels them */
+  /** number of executions that have not started: an update applies to them, and a deletion cancels them */
   waiting?: number;
-  /** bookings that wait, likewise */
+  /** number of waiting bookings: an update applies to them, and a deletion cancels them */
   bookings?: number;
-  /** items or members that wait for their turn in runs that have started: they keep their definition, and a deletion cancels them */
+  /** items or members that wait for their turn in executions that have started: they keep their definition, and a deletion cancels them */
   items?: number;
   /** of a calendar: the first 200 jobs whose due times it moves */
   moves?: Array<DueMove>;
@@ -515,14 +515,14 @@ export interface Crowd {
 export interface Cure {
   /** retry, approve or cancel the execution, or mark it as done; set the secret; retry the job's failed bookings, release or discard its held ones, run, edit or enable it, or dismiss its work; inspect: the cure is outside the cluster, or needs a decision */
   action: "retry" | "retry_bookings" | "release_bookings" | "run" | "done" | "edit" | "inspect" | "cancel" | "set_secret" | "enable" | "dismiss" | "approve";
-  /** that the action is for; often an earlier one in the chain */
+  /** the job that the action applies to; often an upstream job */
   job: string;
   execution?: string;
   /** what to do, as a clause, where the action does not say it */
   advice?: string;
   /** the action on the command line */
   command: string;
-  /** with retry: an execution of that job that has succeeded since, for other work */
+  /** with retry: an execution of that job that has succeeded since, for another date or other values */
   newer_success?: string;
   /** with cancel: all executions of the job that wait or run, and not only that one */
   all?: boolean;
@@ -566,7 +566,7 @@ export interface Defaults {
   acknowledge_for: string;
   /** how long a new token is valid */
   token_expires: string;
-  /** concurrent runs of each job in a backfill */
+  /** concurrent executions of each job in a backfill */
   backfill_parallel: number;
   /** duration that a rehearsal assumes for jobs that have never run */
   rehearsal_takes: string;
@@ -689,7 +689,7 @@ export interface Exchanged {
   /** what the audit log calls the run: its pipeline, repository and branch */
   name: string;
   expires_at: string;
-  /** the same in seconds, for clients with another time */
+  /** seconds until the token expires, for clients whose clock differs */
   expires_in: number;
 }
 
@@ -716,9 +716,9 @@ export interface Execution {
   reason?: string;
   created_at: string;
   due?: string;
-  /** the date that the run is for, such as 2027-05-06 */
+  /** the date that the execution is for, such as 2027-05-06 */
   date?: string;
-  /** backfill that the run belongs to */
+  /** backfill that the execution belongs to */
   backfill?: string;
   /** end of a skipped span that starts at due */
   skipped_to?: string;
@@ -749,7 +749,7 @@ export interface Execution {
   excerpt?: string;
   /** the first line of output says why it failed, and the job's own output follows */
   output_has_reason?: boolean;
-  /** version of the job that it runs; it follows edits until it has members */
+  /** version of the job that it runs; edits of the job apply until the execution is assigned to members */
   job_version?: number;
   /** the condition that it waits for */
   wait?: "wait_for" | "disabled" | "pause" | "schedule_paused" | "overlap" | "backfill" | "resources" | "scope" | "member" | "retry" | "ping" | "turn" | "approval";
@@ -763,7 +763,7 @@ export interface Execution {
   children?: Array<Child>;
   /** its parameters; only for a single execution, and in lists with limit */
   values?: Array<Value>;
-  /** what its last attempt hands to the jobs that need it */
+  /** results that its last attempt passes to the jobs that need it */
   results?: Record<string, string>;
   /** key of its booking */
   booking?: string;
@@ -776,15 +776,15 @@ export interface Execution {
   /** execution that this one replaces */
   repairs?: string;
   repaired_by?: string;
-  /** no run for another date, or with other values, makes up for it */
+  /** its work is owed: no execution for another date, or with other values, makes up for it */
   owed?: boolean;
-  /** a person has let its work go */
+  /** a user has dismissed its work */
   dismissed?: boolean;
   /** it was marked as done, and did not run */
   marked?: boolean;
   /** name of the API token that started, booked, retried or marked it */
   by?: string;
-  /** pause that holds or skipped it, or that its failure began */
+  /** pause that holds or skipped it, or that began because it failed */
   pause?: string;
   /** set once an execution with each, parallel or stop_after has begun. This element then stands for all its items, and has no member or attempts */
   progress?: Progress | null;
@@ -792,25 +792,25 @@ export interface Execution {
   item?: string;
   /** what is wrong with its list or its values, if that has kept all items from starting */
   problem?: string;
-  /** of an item: its position in the list of the run, from 0 */
+  /** of an item: its position in the whole list, from 0 */
   index?: number | null;
-  /** of an item: where it stands in the run */
+  /** of an item: its state, including the effect of earlier executions */
   item_state?: "open" | "succeeded" | "done" | "skipped" | "failed" | "lost" | "cancelled" | "not_started" | "awaited" | "away";
   /** of an item that this execution does not run: the id under which it last ran */
   earlier?: string;
   /** a person has chosen its items */
   chosen?: boolean;
-  /** those items or members, unless it has started; may be absent in lists */
+  /** the chosen items or members, until the execution starts; may be absent in lists */
   chosen_items?: Array<string>;
-  /** its run, or the first of its chain, was started for chosen items */
+  /** this execution, or the first of its chain, was started for chosen items only */
   part_of_list?: boolean;
-  /** it is for items that have succeeded late in the job that it follows */
+  /** it is an extra execution for items that succeeded later in the upstream job */
   follow_up?: boolean;
-  /** it is for members that were away from an execution that has succeeded; no job runs after it */
+  /** it runs on members that were unavailable for an earlier, successful execution; no downstream job runs after it */
   completes?: boolean;
-  /** absent unless it has asked for one */
+  /** absent unless the execution has requested an approval */
   approval?: Approval | null;
-  /** of all ended attempts, and of all items if it stands for them; absent if none was measured */
+  /** CPU time and memory of all ended attempts, and of all items if this element represents them; absent if none was measured */
   cost?: Cost | null;
 }
 
@@ -833,7 +833,7 @@ export interface FailedJob {
   scope?: string;
   /** last line of the execution's output */
   last_line?: string;
-  /** latest runs, newest first; only in an overview */
+  /** latest executions, newest first; only in an overview */
   recent?: Array<Run>;
   /** current streak of failures; only in an overview */
   failing?: Streak | null;
@@ -842,7 +842,7 @@ export interface FailedJob {
 export interface Failure {
   /** such as 17.3 */
   id: string;
-  /** of the item, shortened */
+  /** name of the item, shortened */
   name: string;
   /** such as 'exit code 3' */
   ending: string;
@@ -865,13 +865,13 @@ export interface Finding {
   /** its topic and, after a colon, its subject, such as worker:branch-7 */
   id: string;
   kind: "cluster" | "job" | "pause" | "calendar" | "resource" | "scope" | "worker";
-  /** in which the role run may acknowledge it; absent: the whole cluster */
+  /** the scope in which users with the role run may acknowledge the finding; absent: the whole cluster */
   scope?: string;
   /** one sentence */
   text: string;
   /** when it began, or when a leader first saw it */
   since: string;
-  /** number of jobs whose entries in attention are under it, including acknowledged ones */
+  /** number of jobs whose entries in attention were caused by this finding, including acknowledged ones */
   jobs?: number;
   /** absent unless somebody has acknowledged it */
   acknowledged?: Acknowledgement | null;
@@ -914,7 +914,7 @@ export interface Health {
   /** whether this member is the leader */
   leader: boolean;
   reason?: string;
-  /** set if the reason is one that only an operator can remove: the member cannot write to its disk, or not even to its raft log, or it needs a new certificate, or it cannot start jobs */
+  /** set if only an operator can fix the cause: the member cannot write to its disk, or even to its raft log, or it needs a new certificate, or it cannot start jobs */
   trouble?: "disk" | "log" | "certificate" | "starts";
   /** with the trouble disk: only the temporary directory is affected, and not the data-dir */
   temp_only?: boolean;
@@ -934,12 +934,12 @@ export interface Health {
   unsent_output?: UnsentOutput | null;
   /** this server does not find the cluster's archive at its address; its log has the cause */
   archive_away?: boolean;
-  /** this server uses other credentials for the archive than its AWS variables or files ask for */
+  /** this server does not access the archive with the credentials that its AWS variables or files specify */
   other_credentials?: boolean;
 }
 
 export interface Held {
-  /** the first 200 jobs, those that lose runs first */
+  /** the first 200 jobs, starting with those that lose executions */
   jobs: Array<HeldJob>;
   /** total number of jobs with such due times */
   all_jobs: number;
@@ -1153,7 +1153,7 @@ export interface Job {
 }
 
 export interface JobNow {
-  /** latest runs, newest first */
+  /** latest executions, newest first */
   recent: Array<Run>;
   /** number of executions that have started and not ended */
   running: number;
@@ -1163,7 +1163,7 @@ export interface JobNow {
   command: string;
   /** schedule_text without the cluster's zone at its end */
   schedule_brief: string;
-  /** absent or null unless the last run failed or was lost */
+  /** absent or null unless the last execution failed or was lost */
   failing?: Streak | null;
   /** why the job needs attention, most urgent first, including what has been acknowledged */
   attention?: Array<Attention>;
@@ -1176,7 +1176,7 @@ export interface Lag {
 }
 
 export interface LoginStarted {
-  /** of the provider's login page */
+  /** URL of the provider's login page */
   url: string;
 }
 
@@ -1196,7 +1196,7 @@ export interface Matches {
   lines: Array<MatchedLine>;
   /** number of lines that match */
   total: number;
-  /** of output that was searched */
+  /** number of bytes of output that was searched */
   bytes: number;
   /** why not all of the output was searched */
   missing?: string;
@@ -1227,7 +1227,7 @@ export interface Member {
   /** number of jobs that can run here concurrently; an HTTP call counts as 1/32 or less; 0 is unknown */
   slots?: number;
   version?: string;
-  /** what it has besides slots; only the leader knows */
+  /** the member's resources other than slots; only the leader knows */
   resources?: Record<string, number>;
   /** users that it runs jobs as, comma-separated; only the leader knows */
   run_as?: string;
@@ -1252,7 +1252,7 @@ export interface MemberWhy {
 }
 
 export interface MemoryUse {
-  /** resident, without the jobs' processes */
+  /** resident memory, without the jobs' processes */
   used_bytes: number;
   limit_bytes: number;
 }
@@ -1294,7 +1294,7 @@ export interface Move {
   was?: string;
   /** next due time after the move */
   next?: string;
-  /** one-time effect of moving the job now: it repeats the last run, or skips the next */
+  /** one-time effect of moving the job now: it repeats the last execution, or skips the next */
   once?: "repeats" | "skips";
   /** the job's scope; the next apply of that scope undoes the move */
   scope?: string;
@@ -1388,17 +1388,17 @@ export interface NamedView {
   warnings?: Array<string>;
   /** of a calendar or resource: the first jobs and pauses that use it */
   users?: Array<string>;
-  /** total number of users */
+  /** total number of jobs and pauses that use it */
   all_users?: number;
   /** of a pause: the current or next window; absent if none is left */
   window?: Window | null;
   /** of a pause that does not repeat and has ended: its window */
   ended?: Window | null;
-  /** of the current version of a resource */
+  /** current usage; only for the current version of a resource */
   usage?: Usage | null;
-  /** of the current version of a scope */
+  /** usage of the quotas; only for the current version of a scope */
   quotas?: Array<QuotaUse>;
-  /** names of the pauses among the users, which are the last of them */
+  /** which entries of users are pauses; they come last in that list */
   using_pauses?: Array<string>;
   /** the parts of some warnings that name a field or a position */
   warning_parts?: Array<WarningParts>;
@@ -1434,9 +1434,9 @@ export interface Occurrence {
   due: string;
   /** how a DST transition affects this time */
   touched?: "shifted" | "repeated";
-  /** the date that the run is for */
+  /** the date that the execution is for */
   date?: string;
-  /** how calendars, pauses, wait_for and finish_by affect the run, such as: instead of Thu (Ascension) */
+  /** how calendars, pauses, wait_for and finish_by affect the execution, such as: instead of Thu (Ascension) */
   notes?: Array<string>;
   /** each of the notes in pieces; absent unless one names an instant */
   note_pieces?: Array<Array<Piece>>;
@@ -1473,13 +1473,13 @@ export interface Overview {
   member: string;
   /** number of jobs that need attention, plus the findings that nobody has acknowledged; one sentence of problems may cover several */
   all_problems?: number;
-  /** number of things that need attention: the findings and the entries of attention that nobody has acknowledged, listed or not, without the entries that are under a finding */
+  /** total number of unacknowledged findings and entries of attention, including those that are not listed. Entries that a finding has caused are not counted */
   all_entries?: number;
   /** what each problem is about, in the same order; older releases send none */
   problem_kinds: ("cluster" | "job" | "pause" | "calendar" | "resource" | "scope" | "worker")[];
-  /** for each problem, in the same order, the ID of the finding that it is below, or an empty text; absent if none is */
+  /** for each problem, in the same order, the ID of the finding that caused it, or an empty string; absent if no problem has such a cause */
   problems_under?: Array<string>;
-  /** the problems that do not repeat attention */
+  /** the problems that are not also listed in attention */
   other_problems?: Array<string>;
   /** those problems one by one, including acknowledged ones, up to 100 of a topic; older releases send none */
   findings?: Array<Finding>;
@@ -1637,7 +1637,7 @@ export interface Problem {
   dependents?: Array<string>;
   /** all errors in the submitted jobs, with their positions */
   errors?: Array<Mistake>;
-  /** of a start that might repeat work or change its values: it starts with the parameter confirmed, or only with intent=again */
+  /** set if a start was refused because it might repeat work or change its values. Says how to start anyway: with the parameter confirmed, or only with intent=again */
   override?: "confirmed" | "again";
   /** offset of the error in the submitted schedule, in UTF-16 units from 0; absent if unknown */
   at?: number | null;
@@ -1648,7 +1648,7 @@ export interface Progress {
   text: string;
   /** what is counted */
   of: "item" | "member";
-  /** that this execution runs */
+  /** number of items or members that this execution runs */
   total: number;
   succeeded: number;
   /** failed or were lost, with no retry left */
@@ -1662,22 +1662,22 @@ export interface Progress {
   not_started: number;
   /** the first 10 that failed; absent in lists */
   failures?: Array<Failure>;
-  /** beyond total: have succeeded earlier, or were marked as done or skipped */
+  /** not counted in total: those that succeeded earlier, or were marked as done or skipped */
   settled?: number;
-  /** beyond total: did not succeed earlier, and need a retry */
+  /** not counted in total: those that did not succeed earlier, and need a retry */
   left?: number;
-  /** beyond total: have not succeeded in the job whose items it follows */
+  /** not counted in total: those that have not succeeded in the upstream job */
   awaited?: number;
-  /** beyond total: members that were absent when the roll started */
+  /** not counted in total: members that were absent when the roll started */
   away?: number;
   /** it is in a step of parallel that must succeed before more start */
   canary?: boolean;
 }
 
 export interface Provider {
-  /** of the identity provider; absent if none is configured */
+  /** name of the identity provider; absent if none is configured */
   name?: string;
-  /** of the web interface in which a login must begin */
+  /** URL of the web interface in which a login must begin */
   url?: string;
   /** why this browser's last login has failed; it is reported once */
   refused?: string;
@@ -1697,14 +1697,14 @@ export interface QuietMinute {
 export interface QuotaUse {
   quota: "jobs" | "runs" | "bookings" | "tokens";
   limit: number;
-  /** more than limit if that was lowered */
+  /** amount in use; it can exceed limit if the limit was lowered */
   used: number;
-  /** of runs: those that are in line */
+  /** for the quota of executions: number of executions that wait for it */
   waiting?: number;
 }
 
 export interface Receiver {
-  /** those that the cluster does not store are named after their place, such as config:mail or scope:shop:1 */
+  /** name of the receiver. Receivers that the cluster does not store are named after where they are defined, such as config:mail or scope:shop:1 */
   name: string;
   service: string;
   /** the scheme, host and port of its URL, or the address of mail */
@@ -1713,20 +1713,20 @@ export interface Receiver {
   incidents?: boolean;
   /** where it is defined; configuration is the leader's */
   source: "cluster" | "configuration" | "scope";
-  /** that defines it */
+  /** scope that defines the receiver */
   scope?: string;
   /** its last error, while it does not work */
   error?: string;
 }
 
 export interface ReceiverTest {
-  /** that sent them: the leader */
+  /** member that sent the test messages: the leader */
   member: string;
-  /** which ones were to be sent */
+  /** the messages that were to be sent */
   messages: string;
   /** the status of the last HTTP response, and the start of its body */
   answer?: string;
-  /** why one was not accepted */
+  /** why a message was not accepted */
   error?: string;
 }
 
@@ -1965,13 +1965,13 @@ export interface RemoteWorker {
   address?: string;
   /** absent while it is connected, and for the first seconds of an absence */
   away_since?: string;
-  /** it is away, and that is no problem */
+  /** the worker is disconnected, and its absence is expected */
   away_as_expected?: boolean;
   /** absences up to this long are expected */
   away_up_to?: string;
   /** it is removed once it has been away for this long, and has no open attempt */
   forget_after?: string;
-  /** when the first of the certificates expires that it needs to connect */
+  /** earliest expiry of the certificates that the worker needs to connect */
   certificate_expires_at?: string;
   /** the latest use of its key from two machines */
   copy?: WorkerCopy | null;
@@ -1990,7 +1990,7 @@ export interface RestoreChange {
   effect: "run" | "hold" | "stop" | "continue" | "skip" | "unreadable" | "drop" | "revive" | "revert" | "keep";
   /** job, booking, trigger, execution, backfill, notification, secret, token, login, worker, roles, receivers, settings, calendar, pause, resource or scope */
   kind: string;
-  /** that the bookings or executions belong to; with the reason renamed, the job's present name */
+  /** job that the bookings or executions belong to; with the reason renamed, the job's present name */
   job?: string;
   count: number;
   /** up to 10,000 of them, and fewer once the plan has 100,000: keys, ids or names; of triggers, their jobs */
@@ -2017,7 +2017,7 @@ export interface RestorePlan {
   tokens?: Array<string>;
   /** remote workers of the snapshot that may connect again */
   workers?: Array<string>;
-  /** the snapshot is of this cluster, or of one that this cluster has succeeded since */
+  /** the snapshot is of this cluster, or of a predecessor of this cluster */
   own: boolean;
   /** whose roles, tokens, remote workers and secrets the cluster has afterwards */
   access: "cluster" | "snapshot";
@@ -2025,11 +2025,11 @@ export interface RestorePlan {
   caller_access?: "kept" | "lost";
   /** address of the archive that was asked what has happened since the snapshot */
   archive?: string;
-  /** what of it could not be read */
+  /** the parts of the archive that could not be read */
   archive_warnings?: Array<string>;
   /** all effects but those on due times; the first 10,000 */
   changes: Array<RestoreChange>;
-  /** number of the others */
+  /** number of effects that are not listed in changes */
   more_changes?: number;
 }
 
@@ -2126,9 +2126,9 @@ export interface SettingsPlan {
 }
 
 export interface Settled {
-  /** how many this request has released or discarded; at most 1,000 */
+  /** how many bookings this request has released or discarded; at most 1,000 */
   settled: number;
-  /** how many of the job are still held */
+  /** how many of the job's bookings are still held */
   held: number;
 }
 
@@ -2153,13 +2153,13 @@ export interface Status {
   member: string;
   /** number of jobs that need attention, plus the findings that nobody has acknowledged; one sentence of problems may cover several */
   all_problems?: number;
-  /** number of things that need attention: the findings and the entries of attention that nobody has acknowledged, listed or not, without the entries that are under a finding */
+  /** total number of unacknowledged findings and entries of attention, including those that are not listed. Entries that a finding has caused are not counted */
   all_entries?: number;
   /** what each problem is about, in the same order; older releases send none */
   problem_kinds: ("cluster" | "job" | "pause" | "calendar" | "resource" | "scope" | "worker")[];
-  /** for each problem, in the same order, the ID of the finding that it is below, or an empty text; absent if none is */
+  /** for each problem, in the same order, the ID of the finding that caused it, or an empty string; absent if no problem has such a cause */
   problems_under?: Array<string>;
-  /** the problems that do not repeat attention */
+  /** the problems that are not also listed in attention */
   other_problems?: Array<string>;
   /** those problems one by one, including acknowledged ones, up to 100 of a topic; older releases send none */
   findings?: Array<Finding>;
@@ -2217,11 +2217,11 @@ export interface Status {
 }
 
 export interface Streak {
-  /** when the first of them ended */
+  /** when the first failed execution of the streak ended */
   since: string;
-  /** number of runs */
+  /** number of failed or lost executions in a row */
   failures: number;
-  /** the streak may be longer: after a restart, a server only knows the runs in the job's history */
+  /** the streak may be longer: after a restart, a server only knows the executions in the job's history */
   cut?: boolean;
 }
 
@@ -2273,7 +2273,7 @@ export interface Token {
   scope?: string;
   /** absent for a login, whose roles follow from its groups */
   role?: "ping" | "read" | "run" | "write" | "admin" | "proxy" | "worker";
-  /** of a login */
+  /** for a login: the person's groups */
   groups?: Array<string>;
   /** who created it */
   by: string;
@@ -2317,19 +2317,19 @@ export interface UnplacedJob {
 }
 
 export interface UnrecordedAttempt {
-  /** of the execution and its part, such as 17.0. To read its output, use - for the job */
+  /** id of the execution and its part, such as 17.0. To read its output, use - for the job */
   id: string;
   attempt: number;
-  /** that ran it */
+  /** member that ran the attempt */
   member: string;
 }
 
 export interface UnsentOutput {
   /** number of attempts whose output waits to be sent */
   waiting: number;
-  /** how long the oldest has waited */
+  /** how long the oldest output has waited */
   waited: string;
-  /** number of attempts whose output was dropped unsent since the agent started; 0 a day after the last */
+  /** number of attempts whose output was dropped unsent since the agent started; reset to 0 a day after the last drop */
   dropped: number;
   /** output is being sent, and no write has failed lately */
   sending?: boolean;
@@ -2381,11 +2381,11 @@ export interface Value {
   /** [redacted] if it is secret */
   text: string;
   secret?: boolean;
-  /** given for this run, a result of a needed job, a parameter of the chain's first run, the default, or the item */
+  /** given for this execution, a result of a needed job, a parameter of the chain's first execution, the default, or the item */
   source: "given" | "result" | "root" | "default" | "item";
-  /** of a result */
+  /** with the source result: the job that produced it */
   job?: string;
-  /** of a result */
+  /** with the source result: the execution that produced it */
   execution?: string;
 }
 
@@ -2486,7 +2486,7 @@ export interface Window {
 
 export interface WorkerCopy {
   at: string;
-  /** of the machine that was connected */
+  /** IP address of the machine that was connected */
   address?: string;
   other_address?: string;
 }

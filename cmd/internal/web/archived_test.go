@@ -49,7 +49,7 @@ func TestPagesContinueInTheArchive_long(t *testing.T) {
 	b.Expect("404")
 	for _, page := range []string{"executions", "jobs/quiet", "jobs/quiet/executions/5"} {
 		load(page)
-		b.Says("runs with history: 0 are not kept")
+		b.Says("executions of jobs with history: 0 are not kept")
 		b.Picture(*pictures, "archive-gap-"+filepath.Base(page))
 	}
 

@@ -52,7 +52,7 @@ func TestFromTroubleToItsCure_long(t *testing.T) {
 			m.ask("POST", "v1/jobs/"+job+"/run", "")
 		}
 		kinds := []struct{ kind, job, says string }{
-			{"late", "payroll", "late.*cannot hold, since timesheets has failed.*Retry timesheets"},
+			{"late", "payroll", "late.*cannot be met, since timesheets has failed.*Retry timesheets"},
 			{"failed", "statements", "paused by failures.*Exit code 60.*Retry"},
 			{"failed", "enrich", "failed.*Exit code 1.*Retry"},
 			{"missed", "nas-backup", "missed.*No ping arrived in time.*See why"},

@@ -69,7 +69,7 @@ func TestAPersonDecidesAboutHeldBookings_long(t *testing.T) {
 		inspect(b, "held-list")
 		visit(b, "")
 		b.Says("2 jobs have held bookings")
-		matches(b, `.attention [data-key^="held charge"]`, "11 may have run.*Mark those that have run as done")
+		matches(b, `.attention [data-key^="held charge"]`, "11 may have run.*Mark the bookings that already ran as done")
 		inspect(b, "held-now")
 		b.Press("Review bookings: charge")
 		b.Says("It has held bookings.")

@@ -138,7 +138,7 @@ func TestRowsAndOutputWaitForAnUnmountedShare_long(t *testing.T) {
 	share.show(share.dir)
 	s.untilStatus("outdated copy")
 	s.do("job run count --wait")
-	s.do("archive delete --force", `output that waited on m.* \(attempts: 1\)`)
+	s.do("archive delete --force", `output that waited on m.* \(attempts affected: 1\)`)
 
 	s.do("archive set --take-over " + share.url)
 	cluster.Member("m2").Kill()
@@ -160,7 +160,7 @@ func TestOnlyARebuiltClusterTakesOverUnasked_long(t *testing.T) {
 	rebuilt.pipe("", "archive set "+share.url, exit.Conflict, "another address", "snapshot restore", "--take-over")
 	rebuilt.do("archive get", "off")
 	rebuilt.restore(share.url, "restored 1 jobs")
-	rebuilt.do("archive set "+share.url, "warning: .*still runs")
+	rebuilt.do("archive set "+share.url, "warning: .*is still running")
 	rebuilt.do("job run count --wait")
 	rebuilt.untilFlushed()
 	rebuilt.listsRuns(2)
@@ -169,7 +169,7 @@ func TestOnlyARebuiltClusterTakesOverUnasked_long(t *testing.T) {
 	old.untilStatus("has taken over", "--take-over")
 	old.pipe("", "archive flush", exit.Unavailable, "has taken over")
 	old.pipe("", "archive set "+share.url, exit.Conflict, "has taken over")
-	old.do("archive set --take-over "+share.url, "no longer writes")
+	old.do("archive set --take-over "+share.url, "can no longer use this archive")
 	old.do("audit", "take_over_archive")
 	old.untilFlushed()
 	old.until("status")
@@ -177,7 +177,7 @@ func TestOnlyARebuiltClusterTakesOverUnasked_long(t *testing.T) {
 	old.untilStored(share.dir+"/snapshots/*.snapshot", 3)
 
 	empty := startSession(t)
-	empty.do("archive set --take-over "+share.url, "it has executions already")
+	empty.do("archive set --take-over "+share.url, "already contains executions")
 	empty.untilStored(share.dir+"/snapshots/*.snapshot", 4)
 	empty.restore(share.url, "never had a job", "restored 1 jobs")
 	empty.listsRuns(2)
@@ -248,7 +248,7 @@ func TestAnArchiveOfAReleaseGetsItsIdentity_upgrade(t *testing.T) {
 	share.expectNoStrays()
 
 	other.restore(share.url, "restored 1 jobs") // from the snapshot of the release
-	other.do("archive set "+share.url, "warning: .*still runs")
+	other.do("archive set "+share.url, "warning: .*is still running")
 	other.listsRuns(2)
 }
 

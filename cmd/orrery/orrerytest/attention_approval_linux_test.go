@@ -34,7 +34,7 @@ func TestAQuestionIsSentListedAndExplained_long(t *testing.T) {
 	}
 	s.untilStatus("deploy waits for an approval: .*v=7: .* with the role run; run orrery execution approve 1")
 	deploy("1h", "echo")
-	s.do("execution why deploy", "waiting for an approval", "asked again")
+	s.do("execution why deploy", "waiting for an approval", "approval was requested again")
 	s.do("execution reject 1 --yes --note frozen")
 	s.do("execution why 1", `rejected by .*"frozen"`, "retry 1")
 	s.do("status", "all is well")

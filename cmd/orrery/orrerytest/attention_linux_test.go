@@ -88,7 +88,7 @@ func TestEveryKindOfAttentionIsShownEverywhere_long(t *testing.T) {
 	cases := map[attention.Kind]struct{ job, cause, action, command string }{
 		attention.Late: {
 			"payroll",
-			`its finish_by \S+ UTC for \S+ cannot hold, since hours has failed`,
+			`its finish_by \S+ UTC for \S+ cannot be met, since hours has failed`,
 			"retry",
 			`execution retry \d+`,
 		},
@@ -263,7 +263,7 @@ func TestFailedBookingsNeedAttentionAfterASuccess_long(t *testing.T) {
 	s.apply(`{name: mail, params: {n: {}}, command: "test $n = 2 -o -e DIR/up"}`)
 	s.pipe("", "job run mail -p n=1 --key a --wait", exit.Failed)
 	s.do("job run mail -p n=2 --key b --wait")
-	s.pipe("", "status", exit.Failed, "bookings that have failed: 1; run orrery booking retry mail --failed")
+	s.pipe("", "status", exit.Failed, "failed bookings: 1; run orrery booking retry mail --failed")
 	s.write("up", "")
 	s.do("booking retry mail --failed --wait")
 	s.do("status")

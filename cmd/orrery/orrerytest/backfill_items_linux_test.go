@@ -73,7 +73,7 @@ func TestABackfillRepairsItemsThatWaitForOtherJobs_long(t *testing.T) {
 	s.pipe("", backfill+"--from 2024-03-01 --to 2024-03-01", exit.Failed)
 	expectRuns(s, "rates.1", "bill.1a", "bill.1b")
 
-	s.pipe("", backfill+"--failed -p p=y", exit.Failed, "all items of 2024-03-01 run again, because a value is given")
+	s.pipe("", backfill+"--failed -p p=y", exit.Failed, "all items of 2024-03-01 run again, because you passed a parameter")
 	expectRuns(s, "rates.1", "bill.1a", "bill.1b")
 
 	breakRuns(s)

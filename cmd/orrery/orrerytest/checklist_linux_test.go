@@ -21,12 +21,12 @@ var unsafeSetUps = map[string]string{
 
 // stagedElsewhere has the tests that expect the other texts, which take more than a definition.
 var stagedElsewhere = map[string]string{
-	"anyone can get an account":      "../internal/httpapi/login/provider_test.go",
-	"set proxy-identity":             "../internal/httpapi/people_test.go",
-	"any group of that name":         "../internal/httpapi/people_test.go",
-	"has no defined scope":           "orrerytest/reach_linux_test.go",
-	"so that other scopes find room": "orrerytest/flood_linux_test.go",
-	"the audit log is full":          "orrerytest/flood_linux_test.go",
+	"anyone can get an account":             "../internal/httpapi/login/provider_test.go",
+	"set proxy-identity":                    "../internal/httpapi/people_test.go",
+	"any group of that name":                "../internal/httpapi/people_test.go",
+	"has no defined scope":                  "orrerytest/reach_linux_test.go",
+	"the rest is reserved for other scopes": "orrerytest/flood_linux_test.go",
+	"the audit log is full":                 "orrerytest/flood_linux_test.go",
 }
 
 func TestTheChecklistFailsForEachUnsafeSetUp_long(t *testing.T) {

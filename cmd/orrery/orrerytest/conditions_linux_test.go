@@ -39,11 +39,11 @@ func TestOwedChainedRunsWaitForEachOther_long(t *testing.T) {
 		s.do("job run intake --wait -p file=" + file)
 	}
 	s.until("execution list limited --skipped", "skipped")
-	s.until("execution why "+s.latest("skip", "queued"), "it has its own date or values")
+	s.until("execution why "+s.latest("skip", "queued"), "the two have different dates or parameter values")
 	s.do("job run master --wait")
 	s.pipe(`{name: skip, needs: [{job: master}], overlap: skip, params: {file: {}}, command: "false"}`,
 		"job plan -f -", exit.Failed,
-		"needs: names other jobs, so any of . waiting runs? that is chained keeps the former definition")
+		"needs: is changed, so any of . waiting executions? that was started by a chain keeps the former definition")
 	s.do("resume work")
 	s.write("open", "")
 	s.untilFile("limited", "a", "b")
@@ -99,7 +99,7 @@ func TestAReleaseWaivesOnlyWhatHeldTheRun(t *testing.T) {
 	id := s.latest("report", "queued")
 	s.do("execution release " + id)
 	s.do("pause set work --for 1h --jobs report")
-	s.until("execution why "+id, "The pause work holds it", "released it before, but not from this")
+	s.until("execution why "+id, "The pause work holds it", "released it earlier, but that release does not apply to this wait")
 	for range 2 { // a waiver ends with what it was for
 		s.do("execution release " + id)
 		s.do("job enable report")

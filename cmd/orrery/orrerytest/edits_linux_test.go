@@ -27,7 +27,7 @@ func TestAnEditDropsNoHandedValueUnsaid_long(t *testing.T) {
 	}
 	s.latest("broken", "failed")
 	s.apply(strings.ReplaceAll(jobs, "OLD", "file"),
-		"has a value for it keeps the former definition", "params.v.from: is changed", "while root has an open run")
+		"has a value for it keeps the former definition", "params.v.from: is changed", "while root has an unfinished execution")
 	s.do("resume work")
 	s.untilFile("root", "A")
 	s.untilFile("result", "7")
@@ -60,10 +60,10 @@ func TestAStoppedChainLosesNoValueUnsaid_long(t *testing.T) {
 	s.apply(strings.ReplaceAll(jobs, "NAME", "customer"), "params.who: is removed while load has an execution to retry")
 	s.do("job run load -p who=acme", "Execution "+failed+" had rows=12, which a new run lacks")
 	s.pipe("", "execution done "+failed, exit.Conflict, "the later job send no longer takes")
-	s.do("execution done --yes "+failed, "the unsuccessful attempt has written for draft", "gets its default for customer and sum")
+	s.do("execution done --yes "+failed, "the unsuccessful attempt wrote for draft", "uses its default for customer and sum")
 
 	s.do("job run parts")
-	s.do("execution done "+s.latest("parts", "failed"), "get amount with nothing for b")
+	s.do("execution done "+s.latest("parts", "failed"), "get amount without a value for b")
 }
 
 func TestARunBesideTheRetryOfItsWorkIsWarnedOf_long(t *testing.T) {
@@ -82,7 +82,7 @@ func TestTheCureForBookingsNamesAnOlderOneThatWasLost_long(t *testing.T) {
 	s.do("job run bill -p how=lost --key first")
 	s.latest("bill", "lost")
 	s.pipe("", "job run bill -p how=failed --key second --wait", exit.Failed)
-	s.until("job attention bill", "the execution of first.* was lost, and may have done the work")
+	s.until("job attention bill", "the execution of first.* was lost, but may have done the work")
 }
 
 func TestUndoneWorkIsCountedBeforeItIsLost(t *testing.T) {
@@ -91,8 +91,8 @@ func TestUndoneWorkIsCountedBeforeItIsLost(t *testing.T) {
 	s.pipe("", "job run bill --wait -p who=a", exit.Failed)
 	s.pipe("", "job run bill --wait -p who=b", exit.Failed)
 	s.pipe(`{name: bill, scope: shop, params: {who: {}}, command: "false"}`, "job plan -f -", exit.Failed,
-		"the new team cannot retry the undone work of 2 runs")
-	const dropped = "deleting it drops the undone work of 2 runs"
+		"the new team cannot retry the undone work of 2 executions")
+	const dropped = "deleting it drops the undone work of 2 executions"
 	s.pipe(`{name: other, schedule: "@manually", command: "true"}`, "job plan -f - --prune", exit.Failed, dropped)
 	s.do("job delete bill --yes", dropped)
 }

@@ -55,7 +55,7 @@ func TestATeamCannotFillTheTableOfTokens_soak(t *testing.T) {
 		"",
 		"status",
 		exit.Failed,
-		"scope shop has 9000 of the cluster's 10000 tokens, and gets no more, so that other scopes find room",
+		"scope shop has 9000 of the cluster's 10000 tokens, and cannot add more, because the rest is reserved for other scopes",
 	)
 	admin.team("data", "read").do("job list")
 }
@@ -77,6 +77,6 @@ func TestATeamCannotEraseTheAuditLogOfAnother_soak(t *testing.T) {
 			})
 		}
 	}
-	admin.do("status", "the audit log is full, .* the oldest of scope shop")
+	admin.do("status", "the audit log is full, .* the oldest entries of scope shop")
 	admin.do("audit --scope data", "create_job .*load")
 }

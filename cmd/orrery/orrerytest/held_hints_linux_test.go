@@ -28,7 +28,7 @@ func TestCommandsKnowOfHeldBookingsAndOfVersionsThatJump_long(t *testing.T) {
 
 	const list = "orrery booking list charge --held"
 	s.until("top", `charge +held .*1 may have run before the restore +`+list)
-	s.do("job list", `charge .* held .*mark those that have run as done.*`+list)
+	s.do("job list", `charge .* held .*mark the bookings that already ran as done.*`+list)
 	s.pipe("", "job retry charge", exit.NotFound, "has 1 booking on hold after a restore: see "+list)
 	s.do("job run charge -p customer=42 --key inv-42", "inv-42 is held, .*"+list)
 	s.do("rehearse --day yesterday --for 3d", "^All 1 run") // the times of both bookings

@@ -76,7 +76,7 @@ func TestRepairedItemsReachTheNextJobs_long(t *testing.T) {
 	s.until("execution list etl-index", `failed +1/1, 3 awaited +incomplete`)
 	s.do("execution why etl-index", "Awaited from etl-load: b, c and d", repair)
 	s.do("execution why etl-report", repair)
-	s.do("execution items etl-load", `b +skipped .*not succeeded in the job before`)
+	s.do("execution items etl-load", `b +skipped .*not succeeded in the upstream job`)
 	if item := s.do("execution get etl-load --item a", `name: rows\s+\w+: "10"`); strings.Contains(item, "hidden") {
 		t.Errorf("a secret is shown:\n%s", item)
 	}
@@ -84,7 +84,7 @@ func TestRepairedItemsReachTheNextJobs_long(t *testing.T) {
 	s.pipe("", "job run etl-load", exit.Usage, "job retry etl-load", "--item NAME")
 	s.pipe("", "job retry etl-load", exit.Conflict, "retry execution "+extract)
 
-	s.do("execution done etl-extract --item b", `results of b do not fit job "etl-load"`)
+	s.do("execution done etl-extract --item b", `results of b do not fit the downstream job "etl-load"`)
 	s.until("execution list etl-load", `failed +0/1, 1 failed, 2 awaited`)
 	s.do("job retry etl-load --item b -p rows=0 --wait")
 	s.until("execution list etl-index", `failed +1/1, 2 awaited`)
@@ -97,7 +97,7 @@ func TestRepairedItemsReachTheNextJobs_long(t *testing.T) {
 	s.do("job retry 'etl-*' --all")
 	s.untilFile("loaded", "a:10", "b:0", "c:12", "d:13", "report")
 
-	s.do("job run etl-load --item new -p rows=7 --wait", "from etl-index on, gets only these items")
+	s.do("job run etl-load --item new -p rows=7 --wait", "starting with etl-index, get only these items")
 }
 
 func TestAnItemKeepsItsCorrectedValue_long(t *testing.T) {
@@ -136,11 +136,11 @@ func TestWhatMaySurpriseAroundARollIsSaid_long(t *testing.T) {
 	first := s.id("job run roll -p v=1")
 	s.pipe("", "execution wait "+first, exit.Failed)
 	s.do("job run roll -p v=2 --wait")
-	s.do("job attention roll -o json", "a later run has succeeded")
+	s.do("job attention roll -o json", "a later execution has succeeded")
 	s.apply(roll + ", approval: true}")
 	s.do("execution retry "+first+" -p v=3", "older than a run that has succeeded")
 	s.do("execution reject roll", "retry_of")
-	s.do("job attention roll -o json", `never started \(rejected\); not done`, "a later run has succeeded")
+	s.do("job attention roll -o json", `never started \(rejected\); not done`, "a later execution has succeeded")
 	second := s.id("job run roll -p v=4")
 	s.do("execution reject roll")
 	s.do("execution done "+second, "was never approved")
@@ -159,7 +159,7 @@ func TestOneItemIsCancelled_long(t *testing.T) {
 	s.do("execution cancel nap --item 600")
 	s.pipe("", "execution wait "+id, exit.Failed, "1 of 3 items succeeded")
 	s.do("execution items nap", `600 +cancelled .*a user cancelled it`, `601 +cancelled .*a user cancelled it`)
-	s.do("execution why "+id+".0", "cancelled it alone", "execution retry "+id+" --item 600")
+	s.do("execution why "+id+".0", "cancelled it individually", "execution retry "+id+" --item 600")
 	s.pipe("", "execution cancel nap --item 600", exit.NotFound, "no items in progress")
 }
 

@@ -151,7 +151,7 @@ MAILTO=COPY-failure
 	g.do("job get upload", "shell: /bin/bash")
 	g.do("logs --failed upload", "disk full")
 	g.ping("ping/upload", "")
-	g.poll(func() error { _, err := g.try("", "status", exit.Failed, "upload runs on both sides"); return err })
+	g.poll(func() error { _, err := g.try("", "status", exit.Failed, "upload may be running twice"); return err })
 }
 
 func (g guarded) ping(path, output string) {

@@ -44,7 +44,7 @@ func servePast(t *testing.T) {
 		id := q.PathValue("id")
 		line, missing := api.OutputEvent{Stream: "stdout", Data: "ERROR " + id + "." + q.FormValue("attempt")}, ""
 		if id == "3" {
-			missing = "this is only its end"
+			missing = "showing only the end of the output"
 		}
 		switch {
 		case id == "2":
@@ -73,7 +73,7 @@ func TestLogsSayWhatTheyLack(t *testing.T) {
 	servePast(t)
 	lacks := []string{
 		"complete only since 2020-03-01", "output is missing from 2 executions", "execution 2 of a: ",
-		"no longer a member", "execution 3 of a: ", "only its end",
+		"no longer a member", "execution 3 of a: ", "only the end of the output",
 	}
 	for flags, want := range map[string]struct {
 		stdout string

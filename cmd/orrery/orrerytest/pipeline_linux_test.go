@@ -81,11 +81,11 @@ func TestPipelinesAsDocumented_long(t *testing.T) {
 	commit("more.yml", "{name: billing-export, schedule: '@daily', command: x}")
 	step(plan, false, "the name is taken")
 	commit("more.yml", "{name: shop-more, needs: [{job: billing-export}], command: x}")
-	step(plan, false, "needs the role read there")
+	step(plan, false, "need the role read in that scope")
 
 	g.apply(others[0][1])
 	g.apply(others[2][1])
-	step(apply, false, "none names its repository")
+	step(apply, false, "no pipeline names the token's repository")
 	tag := idtokentest.GitLab("acme/shop", "main")
 	tag["ref_type"], tag["ref_path"] = "tag", "refs/tags/main"
 	env["ORRERY_ID_TOKEN"] = ci.Sign(g.url, tag)

@@ -81,7 +81,7 @@ func TestRunsWaitForTheirQuota_long(t *testing.T) {
 	admin.do("job run other --wait")
 	admin.do(
 		"execution why c",
-		"waiting for the quota of runs of scope shop: 1 of 1 are in use, by a "+a+"; it is number 2 in line",
+		"waiting for the execution quota of scope shop: 1 of 1 are in use, by a "+a+"; it is number 2 in line",
 	)
 	admin.do("status", `scope shop is at its quota, with 1 of 1 runs \(3 waiting\)`)
 

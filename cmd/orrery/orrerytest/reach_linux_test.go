@@ -103,7 +103,7 @@ func TestATeamReachesOnlyItsScope_long(t *testing.T) {
 	admin.apply("{name: load, scope: billing, needs: [{job: export}], command: 'sleep 600'}")
 	shop.do("job backfill export --from 2020-01-01 --to 2020-01-01")
 	running := admin.latest("load", "running")
-	shop.do("job backfill export --cancel --running", "its runs in scope billing continue")
+	shop.do("job backfill export --cancel --running", "the backfill's executions in scope billing continue")
 	admin.do("execution get "+running, "running")
 	admin.do("execution cancel " + running)
 

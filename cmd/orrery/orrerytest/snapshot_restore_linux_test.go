@@ -102,7 +102,7 @@ func TestARestoreLeavesNoChainHalfDone_long(t *testing.T) {
 	rebuilt.do("booking discard pay inv-3", "orrery execution done "+id)
 	rebuilt.do("job run pay --key inv-3 -p customer=3", "this key starts no execution")
 	rebuilt.do("execution done " + id)
-	rebuilt.untilStatus("job receipt .*if it has run before the restore, run orrery execution done")
+	rebuilt.untilStatus("job receipt .*if it already ran before the restore, run orrery execution done")
 	rebuilt.do("job retry receipt --yes")
 	rebuilt.untilFile("receipts", "1", "2", "3")
 	rebuilt.untilFile("paid", "1", "2", "3")
@@ -212,7 +212,7 @@ func TestThePlanKnowsARenamedJob_long(t *testing.T) {
 	s.apply(chargeJob)
 	plan := "snapshot restore " + s.save()
 	s.do("job rename charge bill")
-	const renamed = `revert +job +bill +charge +becomes as in the snapshot, where it has this name\n`
+	const renamed = `revert +job +bill +charge +reverts to its version in the snapshot, where it has this name\n`
 	s.pipe("", plan, exit.Usage, `WHY\n`+renamed+`orrery: `)
 	s.apply(chargeJob) // another job takes the name
 	s.pipe("", plan, exit.Usage, `WHY\ndrop +job +- +charge .*\n`+renamed+`orrery: `)

@@ -243,7 +243,7 @@ func TestAnArchiveThatReturnsSettlesTheRestore_long(t *testing.T) {
 	rebuilt.do("job run charge --key inv-43 -p customer=43 --at 1s")
 	rebuilt.untilFile("charged", "42", "41", "45", "44", "43")
 	rebuilt.do("archive set file://" + folder)
-	rebuilt.untilStatus("the restore lacks changes that the lost cluster has made to job slow: ")
+	rebuilt.untilStatus("the restored state lacks changes that were made to job slow after the snapshot: ")
 	rebuilt.do("problem acknowledge restore-changes")
 	rebuilt.until("status", "all is well")
 }

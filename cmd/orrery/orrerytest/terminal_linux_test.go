@@ -234,8 +234,8 @@ func TestConfirmationOnATerminal(t *testing.T) {
 	const leave, del = "Make one, the leader, leave the cluster and stop? [y/N] ", "Delete tidy, report with all versions? [y/N] "
 	const pause = "This stops all jobs of all teams until orrery resume; orrery pause set pauses only some.\nPause the whole cluster? [y/N] "
 	const paused = "the schedule is paused: run orrery resume to continue\n"
-	const tidy = "warning: job tidy: deleting it cancels 1 waiting run\n"
-	const both = tidy + "warning: job report: deleting it cancels 1 waiting run\n"
+	const tidy = "warning: job tidy: deleting it cancels 1 waiting execution\n"
+	const both = tidy + "warning: job report: deleting it cancels 1 waiting execution\n"
 	for _, test := range []struct {
 		command, typed string // "": stdin is not a terminal
 		code           int

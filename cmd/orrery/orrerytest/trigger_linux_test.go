@@ -215,7 +215,7 @@ func TestAnEditLosesNoFile_long(t *testing.T) {
 	s.apply(job(`file: "DIR/*sv", settle: 0s`))
 	s.untilFile("loaded", "settling")
 	s.pipe(
-		job(`file: /nowhere/*`), "job plan -f -", exit.Failed, `its files that have not started a run are left behind`,
+		job(`file: /nowhere/*`), "job plan -f -", exit.Failed, `its files that have not started an execution are left behind`,
 	)
 }
 

@@ -30,7 +30,7 @@ func TestAWaitingRunIsAdvisedEditedAndReleased_long(t *testing.T) {
 	s.do("execution why "+id, `to repeat it: orrery job run import --date 20\d\d-`, "orrery execution release "+id)
 	s.do("job run import --date 2024-01-01", "this execution is for 2024-01-01, but execution "+id+" of report is waiting for")
 
-	s.apply(strings.Replace(report, "echo old", "echo new", 1), "1 waiting run will run the new definition")
+	s.apply(strings.Replace(report, "echo old", "echo new", 1), "1 waiting execution will run the new definition")
 	s.do("execution release " + id + " --wait")
 	s.untilFile("report", "new")
 	s.do("execution why "+id, "A user has released it")
@@ -104,7 +104,7 @@ func TestWhatCanNeverWorkIsSaid(t *testing.T) {
 - {name: west, schedule: "0 22 * * *", timezone: America/Los_Angeles, command: "true"}
 - {name: east, schedule: "0 9 * * *", timezone: Asia/Tokyo, wait_for: [{job: west}], command: "true"}`
 	warnings := []string{
-		"all: uses.db: a run takes it once",
+		"all: uses.db: an execution acquires the resource once",
 		"child: for_date: only affects manual runs",
 		`daily: wait_for "child": is not due on 31\d dates`,
 		`child: finish_by: 07:00 is in UTC, 2\d hours after weekly begins the chain; in its zone it would be 2 hours after`,
@@ -122,9 +122,9 @@ func TestWhatCanNeverWorkIsSaid(t *testing.T) {
 	s.apply(monthly)
 	s.apply(
 		`{pause: weekend, schedule: "0 0 * * SAT", for: 48h, jobs: [monthly]}`,
-		"it will hold the run of job monthly of Sat",
+		"the pause will delay the execution of job monthly due at Sat",
 	)
-	s.apply(monthly, "the pause weekend will hold the run of Sat")
+	s.apply(monthly, "the pause weekend will delay the execution due at Sat")
 }
 
 func TestRemovingAHolidaySkipsNoRunOfANewJob(t *testing.T) {
@@ -168,7 +168,7 @@ func TestAnEditSaysThatItRepeatsADateThatWasRunByHand(t *testing.T) {
 	s.apply(fmt.Sprintf(job, 4, offset))
 	s.do("job run report")
 	s.until("execution list report", "succeeded")
-	s.apply(fmt.Sprintf(job, 20, offset), "the new due time .* repeats that of")
+	s.apply(fmt.Sprintf(job, 20, offset), "the new due time .* repeats the work of the due time")
 }
 
 func TestTheRunForAnOwedDateSkipsItsNewDueTime(t *testing.T) {
@@ -186,5 +186,5 @@ func TestTheRunForAnOwedDateSkipsItsNewDueTime(t *testing.T) {
 	s.do("job disable report", "skips the due times that the pause hold holds")
 	s.do("resume hold")
 	s.apply(fmt.Sprintf(job, "0 0 20 * * *", offset, false))
-	s.do("job run report --date "+now.Format(time.DateOnly), "20:00:00 is for .* too, so it is skipped")
+	s.do("job run report --date "+now.Format(time.DateOnly), "20:00:00 is also for the date .*, so it is skipped")
 }

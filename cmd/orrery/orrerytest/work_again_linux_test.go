@@ -44,7 +44,7 @@ var againStories = map[string]func(s session){
 		early := s.latest("summary", "succeeded")
 		s.write("up", "")
 		s.do("job retry bill --wait")
-		s.do("job attention summary", "has not seen the new results", "orrery execution redo "+early)
+		s.do("job attention summary", "did not get that job's new results", "orrery execution redo "+early)
 		s.do("execution redo --wait " + early)
 		s.untilFile("counts", "1", "2")
 		s.do("job attention summary -o json", `^\[\]`)
@@ -246,7 +246,7 @@ var againStories = map[string]func(s session){
 - {name: export, schedule: "0 0 0 * * * 2024,2100", command: "true"}
 - {name: book, needs: [{job: export}], command: "echo $ORRERY_DATE >> DIR/booked"}`)
 		s.do("job run book --date 2024-03-01 --wait")
-		s.do("job backfill export --missing --from 2024-03-01 --to 2024-03-02 --wait", "leaves out 2024-03-01")
+		s.do("job backfill export --missing --from 2024-03-01 --to 2024-03-02 --wait", "2024-03-01 is left out")
 		s.untilFile("booked", "2024-03-01", "2024-03-02")
 		s.do("job run book --date 2024-03-02", "has succeeded for the same date and values")
 	},

@@ -89,7 +89,7 @@ var workStories = map[string]func(s session){
 - {name: brief, schedule: "0 0 0 * * * 2024,2100", history: 1, command: "true"}`)
 		const missing = "job backfill gauge --missing --wait --from 2024-03-01 --to 2024-03-02"
 		s.pipe("", "job backfill gauge --wait --from 2024-03-01 --to 2024-03-01", exit.Failed)
-		s.do(missing, "may not be complete, on 2024-03-01")
+		s.do(missing, "may be incomplete is left out, on 2024-03-01")
 		s.pipe("", missing, exit.Conflict, "no missing due time")
 		s.untilFile("read", "2024-03-01T06:00:00Z", "2024-03-02T06:00:00Z", "2024-03-02T18:00:00Z")
 
@@ -108,8 +108,8 @@ var workStories = map[string]func(s session){
 		s.do("job backfill probe --from 2024-03-01 --to 2024-03-02 --wait")
 		s.apply(fmt.Sprintf(jobs, 30))
 		const missing = " --missing --from 2024-03-01 --to 2024-03-02"
-		s.pipe("", "job backfill dues"+missing, exit.Conflict, "may not be complete, on 2024-03-02;")
-		s.pipe("", "job backfill probe"+missing, exit.Conflict, "may not be complete, on 2024-03-01 and 2024-03-02")
+		s.pipe("", "job backfill dues"+missing, exit.Conflict, "may be incomplete is left out, on 2024-03-02;")
+		s.pipe("", "job backfill probe"+missing, exit.Conflict, "may be incomplete is left out, on 2024-03-01 and 2024-03-02")
 	},
 
 	"another customer's success corrects no failure": func(s session) {
@@ -197,7 +197,7 @@ var workStories = map[string]func(s session){
 		failed := s.latest("sum", "failed")
 		s.write("up", "")
 		s.do("job run sum --wait", "had rows=5, which a new run lacks")
-		s.do("job attention sum", "has succeeded since, but for other work; if this work is still needed: orrery execution retry "+failed)
+		s.do("job attention sum", "has succeeded since, but for another date or other values; if this work is still needed: orrery execution retry "+failed)
 		s.do("job run sum --wait -p rows=5")
 		s.pipe("", "job retry sum", exit.Conflict)
 		s.untilFile("summed", "0", "5")
@@ -233,7 +233,7 @@ var workStories = map[string]func(s session){
 		s.pipe("", "job run bill --wait -p c=globex", exit.Failed)
 		s.write("up", "")
 		s.pipe("", "job retry bill -p c=acmee", exit.Conflict, "would replace c=globex")
-		s.do("job retry bill --wait -p c=acme -p rate=2", "is retried in place of")
+		s.do("job retry bill --wait -p c=acme -p rate=2", "is retried instead of")
 		s.pipe("", "job retry bill -p c=acme", exit.Conflict, "would replace c=globex")
 		s.do("job attention bill", "c=globex")
 		s.do("job retry bill --wait")

@@ -38,7 +38,7 @@ func TestTheWayInOfARemoteWorker_long(t *testing.T) {
 		b.lb.write(c.file, c.content)
 		w.do(reload)
 		w.until(health, "^warning: the next dial would fail: .*"+c.want+".*\nhealthy\n$")
-		b.lb.until("orrery status 2>&1 || true", "may be unable to connect again")
+		b.lb.until("orrery status 2>&1 || true", "may be unable to reconnect")
 		b.lb.write(c.file, good)
 		w.do(reload)
 		w.until(health, "^healthy\n$")
