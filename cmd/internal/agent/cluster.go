@@ -58,8 +58,8 @@ type movedError struct{ cluster string }
 func (movedError) Error() string { return "the servers belong to another cluster" }
 
 // moveDelay is how long an agent's servers must be unreachable before the agent moves to another
-// cluster. It moves at once if the servers have moved there themselves. It is longer than a restart,
-// as moving ends all attempts.
+// cluster. It moves at once if the servers have moved there themselves, or have recovered from a
+// lost quorum. It is longer than a restart, as moving ends all attempts.
 const moveDelay = time.Minute
 
 // nextCluster returns the id of the cluster that an agent should belong to. away is how long its
@@ -71,6 +71,8 @@ func nextCluster(own string, members []gossip.Info, away time.Duration) string {
 		case m.Cluster == "" || m.Status == actors.MemberLeft:
 		case m.Cluster == own:
 			listed = true
+		case m.Status == actors.MemberAlive && isRecoveryOf(own, m.Cluster) && !hasLiveServer(own, members):
+			return m.Cluster // no attempt ends, but a delay would let their leases run out
 		case m.Status == actors.MemberAlive && next == "":
 			next = m.Cluster
 		}
@@ -79,6 +81,12 @@ func nextCluster(own string, members []gossip.Info, away time.Duration) string {
 		return own
 	}
 	return next
+}
+
+// isRecoveryOf reports whether a recovery of the cluster own may have yielded id. No recovery yields the original id:
+// a server that has it was lost, and has returned.
+func isRecoveryOf(own, id string) bool {
+	return clusterid.SameCluster(own, id) && id != clusterid.Origin(id)
 }
 
 // hasLiveServer reports whether a server of a cluster is alive.
