@@ -152,6 +152,7 @@ func (m *clusterMember) connect(ctx context.Context) {
 		m.loops.Go(func() { m.watchUnreadArchive(ctx) })
 		m.loops.Go(func() { m.auditViolations(ctx) })
 		m.loops.Go(func() { m.recordCopies(ctx) })
+		m.loops.Go(func() { m.giveUpDeleted(ctx) })
 	}
 	if m.file.get().FirstRelease {
 		m.loops.Go(func() { m.awaitUpgrade(ctx) })

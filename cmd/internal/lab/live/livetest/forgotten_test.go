@@ -3,6 +3,8 @@
 package livetest
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -35,6 +37,34 @@ func TestDeletingAForgottenMemberEndsTheWaitForIt_long(t *testing.T) {
 		t.Fatalf("m2 is not forgotten: %+v", members)
 	}
 	c.call("DELETE", "/v1/members/m2", nil, nil)
+	if x := c.ended("patient"); x.State != "lost" {
+		t.Errorf("it ended as %s, want lost", x.State)
+	}
+}
+
+func TestTheNextLeaderEndsTheWaitForADeletedMember_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	c := newWorkshop(t, 2, 1, 15*time.Second) // gossip notices the failure sooner
+	c.put(api.Job{
+		Name: "patient", Schedule: "@manually", Tags: map[string]string{"who": "m3"}, OnLost: "wait",
+		Executor: "shell", ExecutorConfig: c.command("takes=1h"), KillGrace: api.DurationOrDefault(time.Second),
+	})
+	c.run("patient")
+	c.began("patient", 1)
+	if err := c.Member("m3").PowerLoss(); err != nil {
+		t.Fatal(err)
+	}
+	c.eventually("the failure of m3", func() error {
+		var members []api.Member
+		c.call("GET", "/v1/members", nil, &members)
+		if !slices.ContainsFunc(members, func(m api.Member) bool { return m.Name == "m3" && m.Status == api.MemberFailed }) {
+			return fmt.Errorf("the members are %+v", members)
+		}
+		return nil
+	})
+	c.call("DELETE", "/v1/members/m3", nil, nil)
+	c.call("POST", "/v1/raft/transfer-leader", nil, nil)
 	if x := c.ended("patient"); x.State != "lost" {
 		t.Errorf("it ended as %s, want lost", x.State)
 	}
