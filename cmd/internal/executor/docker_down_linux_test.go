@@ -3,6 +3,8 @@ package executor_test
 import (
 	"net"
 	"net/http"
+	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/orrery-scheduler/orrery"
@@ -39,4 +41,32 @@ func TestEngineDown(t *testing.T) {
 	if r.Reason != orrery.ReasonStartFailed {
 		t.Errorf("%q: %s", r.Reason, r.Output)
 	}
+}
+
+func TestAContainerIsRemovedWhenItsEngineReturns(t *testing.T) {
+	t.Parallel()
+	socket := t.TempDir() + "/engine"
+	m := boot(t, t.TempDir(), "r1", func(c *executor.Config) { c.Options.Docker = socket })
+	listener, err := net.Listen("unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	var isDown, wasRemoved atomic.Bool
+	go http.Serve(listener, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case isDown.Load():
+			panic(http.ErrAbortHandler)
+		case strings.HasSuffix(r.URL.Path, "/create"):
+			isDown.Store(true)
+		case r.Method == http.MethodDelete:
+			wasRemoved.Store(true)
+		}
+	}))
+	if r := m.run(order(1, "docker", map[string]string{"image": "any"})); r.Reason != orrery.ReasonStartFailed {
+		t.Fatalf("%q: %s", r.Reason, r.Output)
+	}
+	m.Forget(1)
+	isDown.Store(false)
+	eventually(t, "the removal", wasRemoved.Load)
 }

@@ -245,7 +245,23 @@ func (c *container) send(ctx, trigger context.Context, action string) {
 // removeTimeout bounds the removal, which delays the report of the attempt's end.
 const removeTimeout = 30 * time.Second
 
-// remove removes the container and its anonymous volumes. It implements [task.Plan.CleanUp].
+// cleanUp implements [task.Plan.CleanUp]. If the engine is away, the removal is repeated in the background until the
+// engine answers, so that the attempt's end is still reported.
+func (c *container) cleanUp() error {
+	isAway := func(err error) bool { return err != nil && statusOf(err) == 0 }
+	err := c.remove()
+	if !isAway(err) {
+		return err
+	}
+	go func() {
+		for isAway(c.remove()) {
+			time.Sleep(retryInterval)
+		}
+	}()
+	return fmt.Errorf("%w; trying again until the engine answers", err)
+}
+
+// remove removes the container and its anonymous volumes.
 func (c *container) remove() error {
 	if c.absent {
 		return nil

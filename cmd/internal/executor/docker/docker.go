@@ -69,7 +69,7 @@ func Plan(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, error)
 	j.Labels = map[string]string{"orrery.job": run.GetJob(), "orrery.member": s.GetMember()}
 	return task.Plan{
 		Timeout: o.Duration("timeout"),
-		CleanUp: c.remove,
+		CleanUp: c.cleanUp,
 		Start:   c.starter(func() task.Exit { return c.run(j) }),
 	}, nil
 }
@@ -80,7 +80,7 @@ func Resume(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, erro
 	if err != nil {
 		return task.Plan{}, err
 	}
-	return task.Plan{CleanUp: c.remove, Start: c.starter(c.takeOver)}, nil
+	return task.Plan{CleanUp: c.cleanUp, Start: c.starter(c.takeOver)}, nil
 }
 
 func containerOf(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (*container, error) {
