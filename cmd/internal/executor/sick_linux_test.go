@@ -134,6 +134,7 @@ func TestFrozenDisk_soak(t *testing.T) {
 }
 
 // A supervisor without file descriptors refuses the attempts of every executor. A job's own mistake is no refusal.
+// A command that ends meanwhile keeps its results.
 func TestOutOfDescriptors(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
@@ -150,12 +151,17 @@ func TestOutOfDescriptors(t *testing.T) {
 		c.Options.KubernetesNamespace, c.Options.Kubeconfig = "jobs", files+"/kubeconfig"
 	})
 	m.run(order(nextFence(), "kubernetes", nil)) // loads the kubeconfig, so that the next pod gets as far as a request
+	ending := nextFence()
+	m.Start(startOf(ending, "cd "+files+"; echo $$ >pid; until test -e end; do sleep 0.02; done; echo n=5 >$ORRERY_RESULTS"))
+	command := readPID(t, files+"/pid")
 	var usual unix.Rlimit
 	pid := supervisorPID(m.dir)
 	_ = unix.Prlimit(pid, unix.RLIMIT_NOFILE, nil, &usual)
 	if err := unix.Prlimit(pid, unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: 3, Max: usual.Max}, nil); err != nil {
 		t.Fatal(err)
 	}
+	_ = os.WriteFile(files+"/end", nil, 0o600)
+	waitGone(t, command)
 	for kind, config := range map[string]map[string]string{
 		"shell":      {"command": "true"},
 		"greet":      {},
@@ -173,6 +179,9 @@ func TestOutOfDescriptors(t *testing.T) {
 		m.wantRefused(orrery.Fence(fence), "too many open files")
 	}
 	_ = unix.Prlimit(pid, unix.RLIMIT_NOFILE, &usual, nil)
+	if r := m.wait(orrery.Fence(ending)); !r.Succeeded || r.Results["n"] != "5" {
+		t.Errorf("%q with %v: %s", r.Reason, r.Results, r.Output)
+	}
 	r := m.run(shellOf(nextFence(), map[string]string{"command": "'/too many open files'"}))
 	if r.Reason != orrery.ReasonStartFailed {
 		t.Error(r)

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
@@ -74,11 +75,7 @@ func (sh *Executor) takeResults(u platform.User, c command) (map[string]string, 
 		return nil, nil
 	}
 	defer sh.removeFile(u, string(r))
-	var f *os.File
-	err := u.Do(func() (err error) {
-		f, err = os.OpenFile(string(r), os.O_RDONLY|syscall.O_NONBLOCK, 0) // opening a pipe would block
-		return err
-	})
+	f, err := r.open(u)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -89,4 +86,25 @@ func (sh *Executor) takeResults(u platform.User, c command) (map[string]string, 
 		}
 	}
 	return task.ReadResults(f, c.resultsLimit, cause(err))
+}
+
+// descriptorPatience is how long an ended command waits for a file descriptor to read its results. The command has just
+// freed its own, and new attempts are refused meanwhile. The wait is bounded because it delays the supervisor's stop.
+const descriptorPatience = 5 * time.Minute
+
+// descriptorInterval is the pause between its tries.
+const descriptorInterval = 50 * time.Millisecond
+
+// open opens the file for reading. It waits for a free descriptor, since a failure would repeat the command's work.
+func (r resultsFile) open(u platform.User) (f *os.File, err error) {
+	for deadline := time.Now().Add(descriptorPatience); ; time.Sleep(descriptorInterval) {
+		err = u.Do(func() (err error) {
+			f, err = os.OpenFile(string(r), os.O_RDONLY|syscall.O_NONBLOCK, 0) // opening a pipe would block
+			return err
+		})
+		noDescriptor := errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
+		if !noDescriptor || time.Now().After(deadline) {
+			return f, err
+		}
+	}
 }
