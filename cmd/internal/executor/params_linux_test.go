@@ -151,7 +151,7 @@ func TestALongListAndThePositionOfAnItem(t *testing.T) {
 	}
 }
 
-// A folder of results that was cleaned up is replaced, and none outlives its supervisor.
+// A folder of results whose name something else has taken is replaced, and none outlives its supervisor.
 func TestFoldersOfResults(t *testing.T) {
 	t.Parallel()
 	m := boot(t, t.TempDir(), "r1")
@@ -169,6 +169,10 @@ func TestFoldersOfResults(t *testing.T) {
 	if again := folder(); again != first || os.Remove(first) != nil {
 		t.Fatalf("first %s, then %s", first, again)
 	}
+	if err := os.Symlink(t.TempDir(), first); err != nil {
+		t.Fatal(err)
+	}
+	defer os.Remove(first)
 	last := folder()
 	m.Close()
 	stopSupervisor(t, m.dir)

@@ -54,6 +54,7 @@ func TestResultsInAnEmptiedDirectory(t *testing.T) {
 	for name, c := range map[string]struct {
 		script  string
 		untaken bool // no job takes the results
+		last    bool // no job follows
 		want    orrery.Reason
 		results string
 	}{
@@ -74,10 +75,14 @@ func TestResultsInAnEmptiedDirectory(t *testing.T) {
 		"only empty files":        {script: find + "-empty -delete; "},
 		"withdrawn by the job":    {script: write + "rm $ORRERY_RESULTS; "},
 		"no job takes the result": {script: write + cleanUp, untaken: true},
+		"an untaken, late result": {script: cleanUp + awaitFolder + write, untaken: true, results: "5"},
+		"the last job's result":   {script: cleanUp + awaitFolder + write, last: true, results: "5"},
 	} {
 		m.run(startOf(nextFence(), cleanUp))
 		p := startOf(nextFence(), c.script+"true")
-		p.Run.HandOver = &orrerypb.HandOver{Taken: !c.untaken}
+		if !c.last {
+			p.Run.HandOver = &orrerypb.HandOver{Taken: !c.untaken}
+		}
 		r := m.run(p)
 		if r.Reason != c.want || r.Results["n"] != c.results {
 			t.Errorf("%s: %q with %v, want %q: %s", name, r.Reason, r.Results, c.want, r.Output)

@@ -35,6 +35,7 @@ type command struct {
 	memLimit     int64         // bytes for all its processes; 0: none
 	keep         bool          // keep processes that it leaves running
 	detached     bool          // runs outside the attempt's cgroup, and may outlive it
+	folder       string        // of its user, with its results and input files; "": it has none
 	results      resultsFile   // "": it hands nothing on
 	resultsLimit int           // in bytes
 	resultsGuard *resultsGuard // nil: no job follows this one

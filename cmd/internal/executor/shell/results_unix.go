@@ -22,6 +22,9 @@ type resultFolders struct {
 	mu     sync.Mutex
 	byUser map[uint32]string
 	files  uint64 // named so far
+
+	useMu sync.Mutex     // unlike mu, it is never held while the disk is used
+	inUse map[string]int // how many commands run with each folder that is being watched
 }
 
 // name returns a new path for an attempt of u, from which the attempt derives the names of its files. If the folder
@@ -31,12 +34,63 @@ func (r *resultFolders) name(u platform.User, in Sockets) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	// Idle temporary folders get cleaned up, and anybody may then take their names.
-	if !isOwnFolder(r.byUser[uid], uid) {
+	if !ensureFolder(u, r.byUser[uid]) {
 		r.byUser[uid] = in.next() + ".results"
-		_ = u.Do(func() error { return os.Mkdir(r.byUser[uid], 0o700) })
+		ensureFolder(u, r.byUser[uid])
 	}
 	r.files++
 	return filepath.Join(r.byUser[uid], strconv.FormatUint(r.files, 10))
+}
+
+// ensureFolder creates a private folder of u if it is missing, and reports whether path is now a folder of u.
+func ensureFolder(u platform.User, path string) bool {
+	if isOwnFolder(path, uidOf(u)) {
+		return true
+	}
+	_ = u.Do(func() error { return os.Mkdir(path, 0o700) })
+	return isOwnFolder(path, uidOf(u))
+}
+
+// keepResultFolder has a folder of u created again whenever a clean-up deletes it, until release is called. Otherwise a
+// long command could not write its results at its end. All commands with that folder share one watch. "" is no folder.
+func (sh *Executor) keepResultFolder(u platform.User, path string) (release func()) {
+	if path == "" {
+		return func() {}
+	}
+	r := &sh.results
+	r.useMu.Lock()
+	defer r.useMu.Unlock()
+	if _, isWatched := r.inUse[path]; !isWatched {
+		go sh.watchResultFolder(u, path)
+	}
+	r.inUse[path]++
+	return func() {
+		r.useMu.Lock()
+		defer r.useMu.Unlock()
+		r.inUse[path]--
+	}
+}
+
+func (sh *Executor) watchResultFolder(u platform.User, path string) {
+	for range time.Tick(folderCheckInterval) {
+		if sh.results.forgetIfUnused(path) {
+			return
+		}
+		if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
+			_ = sh.prepare(func() error { ensureFolder(u, path); return nil }) // the next tick tries again
+		}
+	}
+}
+
+// forgetIfUnused reports whether no command runs with a folder. Its watch must then end.
+func (r *resultFolders) forgetIfUnused(path string) bool {
+	r.useMu.Lock()
+	defer r.useMu.Unlock()
+	if r.inUse[path] > 0 {
+		return false
+	}
+	delete(r.inUse, path)
+	return true
 }
 
 func uidOf(u platform.User) uint32 {

@@ -68,7 +68,8 @@ func New(ctx context.Context, cfg Config) (*Executor, error) {
 	if err != nil {
 		return nil, err
 	}
-	sh := &Executor{Config: cfg, reaper: reaper, results: resultFolders{byUser: map[uint32]string{}}}
+	sh := &Executor{Config: cfg, reaper: reaper}
+	sh.results = resultFolders{byUser: map[uint32]string{}, inUse: map[string]int{}}
 	if cfg.System.HasCgroups() {
 		sh.cgroups = openCgroups(cfg.Dir, cfg.Log)
 	}
@@ -140,6 +141,7 @@ func (sh *Executor) withFiles(c command, u platform.User, run *orrerypb.RunAttem
 	if err != nil {
 		return command{}, err
 	}
+	c.folder = filepath.Dir(base)
 	c.results = resultsFile(base)
 	c.resultsLimit = task.ResultsLimit(run)
 	if guard != nil {
@@ -266,6 +268,7 @@ func (sh *Executor) run(
 	if c.memLimit > 0 && !j.cgroup.limitsMemory() {
 		go watchMemory(j, c.memLimit, done)
 	}
+	releaseFolder := sh.keepResultFolder(u, c.folder)
 	go func() {
 		var e task.Exit
 		var left leftovers
@@ -283,6 +286,7 @@ func (sh *Executor) run(
 			e = task.Exit{Code: 128 + int(unix.SIGKILL), Survived: true}
 		}
 		close(done)
+		releaseFolder()
 		pipes.drain(drained, sh.reaper, len(left.alive) > 0)
 		left.report(out)
 		e.Cost = j.cost(left)
