@@ -31,7 +31,7 @@ import (
 //     deletes the marker too. A command that withdraws its own results does not.
 //
 // If a clean-up deletes the folder before anything was written, the guard creates it again, so that the command can
-// still write its results.
+// still write its results. Once they exist, the guard watches them, because a later write would hide their loss.
 type resultsGuard struct {
 	sh      *Executor
 	user    platform.User
@@ -42,6 +42,9 @@ type resultsGuard struct {
 	before room        // what the disk could store at the start
 	folder *heldFolder // nil: the results have no folder of their own, or the command has not started
 	stop   func()      // ends the watch over the folder, and waits for that; nil: there is none
+
+	wasWritten bool // the watch has seen the results file
+	wasDeleted bool // and has then seen that a clean-up had deleted it
 }
 
 // heldFolder is the open folder of a results file.
@@ -116,7 +119,7 @@ func (g *resultsGuard) begin() {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var watch sync.WaitGroup
-	watch.Go(func() { g.keepFolder(ctx) })
+	watch.Go(func() { g.watch(ctx) })
 	g.stop = func() {
 		cancel()
 		watch.Wait()
@@ -140,24 +143,41 @@ func (g *resultsGuard) openFolder() (held *heldFolder) {
 	return held
 }
 
-// keepFolder replaces the folder for the results whenever it was deleted unused, until ctx ends.
-func (g *resultsGuard) keepFolder(ctx context.Context) {
-	for tick := time.Tick(folderCheckInterval); !g.folder.wasUsed(); {
+// watch calls look until ctx ends, or the results are known to be lost.
+func (g *resultsGuard) watch(ctx context.Context) {
+	for tick := time.Tick(folderCheckInterval); !g.wasDeleted; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick:
+			g.look()
 		}
-		if g.stat(g.folderPath()) != nil || g.folder.wasUsed() {
-			continue
-		}
-		if g.sh.prepare(func() error { return g.user.Do(g.makeFolder) }) != nil {
-			continue
-		}
-		if next := g.openFolder(); next != nil {
-			_ = g.folder.Close()
-			g.folder = next
-		}
+	}
+}
+
+// look notes what has happened to the results. Before the first write, it keeps their folder in place.
+func (g *resultsGuard) look() {
+	switch {
+	case !g.folder.wasUsed():
+		g.keepFolder()
+	case !g.wasWritten: // the command may have begun with a draft beside the results
+		g.wasWritten = g.stat(string(g.results)) != nil
+	case g.showsCleanUp():
+		g.wasDeleted = true
+	}
+}
+
+// keepFolder replaces the folder for the results if it was deleted unused.
+func (g *resultsGuard) keepFolder() {
+	if g.stat(g.folderPath()) != nil || g.folder.wasUsed() {
+		return
+	}
+	if g.sh.prepare(func() error { return g.user.Do(g.makeFolder) }) != nil {
+		return
+	}
+	if next := g.openFolder(); next != nil {
+		_ = g.folder.Close()
+		g.folder = next
 	}
 }
 
@@ -209,9 +229,14 @@ func (g *resultsGuard) wereRemoved(out *task.Output) bool {
 	switch {
 	case !g.folder.wasUsed():
 		return (current == nil && g.named) || (g.stat(string(g.results)) == nil && out.ShowsNoFolderFor(string(g.results)))
-	case current == nil, !os.SameFile(g.folder.opened, current):
+	case g.wasDeleted, current == nil, !os.SameFile(g.folder.opened, current):
 		return true
 	}
+	return g.showsCleanUp()
+}
+
+// showsCleanUp reports whether both the results and the marker are missing.
+func (g *resultsGuard) showsCleanUp() bool {
 	return g.stat(string(g.results)) == nil && g.stat(g.markerPath()) == nil
 }
 
