@@ -1,10 +1,13 @@
 package raftlog
 
 import (
+	"bytes"
+	"crypto/rand"
 	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -20,6 +23,70 @@ func TestStuckLeaderStepsDown(t *testing.T) {
 	c.small = map[int]bool{lead: true}
 	c.mu.Unlock()
 	b.write(strings.Repeat("x", 4096))
+}
+
+// The leader needs a follower for its majority, and that follower needs a snapshot, which never arrives.
+func TestALeaderWhoseSnapshotsAreDroppedIsStuck(t *testing.T) {
+	t.Parallel()
+	c, b := begin(t, 3, 3, false, func(cfg *Config) {
+		cfg.stuckAfter = 2 * time.Second
+		cfg.tune = func(rc *raft.Config) {
+			rc.SnapshotThreshold = 1
+			rc.SnapshotInterval = 10 * time.Millisecond
+			rc.TrailingLogs = 1
+		}
+	})
+	state := make([]byte, 4096)
+	rand.Read(state)
+	for _, k := range b.all {
+		k.pieces = func() ([]byte, bool) { return state, true }
+	}
+	b.write("before")
+	lead := b.leader()
+	next, behind := (lead+1)%3, (lead+2)%3
+	l, last := c.servers[next].log, c.servers[lead].log.raft.LastIndex()
+	c.isolate(behind, true)
+	for i := 0; ; i++ {
+		b.commits(fmt.Sprint("entry ", i), lead, next)
+		if first, _ := l.disk.FirstIndex(); first > last+1 {
+			break
+		}
+	}
+	c.mu.Lock()
+	c.small = map[int]bool{next: true}
+	c.mu.Unlock()
+	c.servers[lead].crash()
+	c.isolate(behind, false)
+	c.reaches("that the next leader is stuck", l.wasStuck)
+}
+
+func TestOnlyASnapshotThatAdvancesCountsAsAnAnswer(t *testing.T) {
+	for name, c := range map[string]struct {
+		chunks  int
+		pause   time.Duration // after each chunk
+		stalled bool
+	}{
+		"buffers take it": {chunks: 4, stalled: true},
+		"a slow link":     {chunks: 4, pause: stuckAfter / 2},
+		"a large state":   {chunks: 10},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l := &Log{unanswered: map[raft.ServerID]time.Time{}, appendTook: map[raft.ServerID]time.Duration{}}
+			l.entriesSent("s2", time.Now())
+			chunk := make([]byte, 1<<20)
+			snapshot := &snapshotProgress{Reader: bytes.NewReader(bytes.Repeat(chunk, c.chunks)), l: l, to: "s2"}
+			for err := error(nil); err == nil; time.Sleep(c.pause) {
+				if l.stalled("s2") {
+					t.Errorf("%s: stalled during the transfer", name)
+				}
+				_, err = snapshot.Read(chunk)
+			}
+			time.Sleep(stuckAfter)
+			if got := l.stalled("s2"); got != c.stalled {
+				t.Errorf("%s: stalled is %t without a reply", name, got)
+			}
+		})
+	}
 }
 
 // A transfer to a silent server blocks the leader's proposals for at most one election timeout.

@@ -173,7 +173,8 @@ func (w *transport) RequestVote(
 	return err
 }
 
-// InstallSnapshot implements [raft.Transport].
+// InstallSnapshot implements [raft.Transport]. A snapshot that does not advance counts like unanswered entries. That of
+// a restore is exempt: all followers store it at once, and a step down would end the restore.
 func (w *transport) InstallSnapshot(
 	id raft.ServerID,
 	target raft.ServerAddress,
@@ -184,11 +185,50 @@ func (w *transport) InstallSnapshot(
 	if w.l.withholdsState.Load() {
 		return errWithheld
 	}
+	if !w.l.replacing.Load() {
+		w.l.entriesSent(id, time.Now())
+		data = &snapshotProgress{Reader: data, l: w.l, to: id}
+	}
 	err := w.NetworkTransport.InstallSnapshot(id, target, args, resp, data)
 	if err == nil && resp.Success {
 		w.l.entriesAcked(id)
 	}
 	return err
+}
+
+// Buffers take the beginning of a snapshot even if no packet gets through. They are full within bufferedWithin, and
+// hold less than maxBuffered, which is twice Linux's largest default for a socket.
+const (
+	bufferedWithin = time.Second
+	maxBuffered    = 8 << 20
+)
+
+// snapshotProgress is a snapshot on its way to a follower. Once more is read from it than buffers explain, each read
+// counts as an answer, so a long transfer does not make the leader [Log.stuck]. Nor does the time that the follower then
+// needs to load it.
+type snapshotProgress struct {
+	io.Reader
+	l  *Log
+	to raft.ServerID
+
+	began time.Time // of the first read
+	bytes int64     // read so far
+}
+
+func (p *snapshotProgress) Read(b []byte) (int, error) {
+	if p.began.IsZero() {
+		p.began = time.Now()
+	}
+	advances := p.bytes > maxBuffered || time.Since(p.began) > bufferedWithin
+	n, err := p.Reader.Read(b)
+	p.bytes += int64(n)
+	if advances {
+		p.l.entriesAcked(p.to)
+	}
+	if advances && err == nil {
+		p.l.entriesSent(p.to, time.Now())
+	}
+	return n, err
 }
 
 // TimeoutNow implements [raft.Transport]. The leader accepts no entries until it returns, so it
