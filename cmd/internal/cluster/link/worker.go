@@ -98,6 +98,7 @@ type Worker struct {
 	reported  map[Reason]time.Time // when each was last logged
 
 	fastestDial time.Duration
+	heldAt      time.Time // when a server last may have counted this process as the worker; zero: never
 }
 
 // NewWorker returns a worker that does nothing before [Worker.Run].
@@ -133,10 +134,35 @@ func (w *Worker) Run(ctx context.Context) error {
 	}
 	w.discoverLoop()
 	w.wg.Wait()
-	if why := context.Cause(w.ctx); !errors.Is(why, errClosed) {
-		return why
+	why := context.Cause(w.ctx)
+	if errors.Is(why, ErrClone) {
+		w.yield(ctx)
 	}
-	return nil
+	if errors.Is(why, errClosed) {
+		return nil
+	}
+	return why
+}
+
+// yieldFor is how long a refused process stays away from the servers that had accepted it. They keep its place for
+// [lineage.Hold]. The rest lets the other process dial, restart with a later incarnation, and dial again.
+const yieldFor = lineage.Hold + 15*time.Second
+
+// yield delays the exit of a process that one server has refused as a clone, while another had accepted it. After an
+// immediate restart, it would take that server again, and neither process might ever reach the leader.
+func (w *Worker) yield(ctx context.Context) {
+	w.mu.Lock()
+	left := time.Until(w.heldAt.Add(yieldFor))
+	w.mu.Unlock()
+	if left <= 0 {
+		return
+	}
+	w.cfg.Log.Warn("another agent has the key of this worker: exiting once that one can have reached all servers",
+		"in", left.Round(time.Second))
+	select {
+	case <-time.After(left):
+	case <-ctx.Done():
+	}
 }
 
 // Leave closes the links. The cluster lists the worker as failed until it returns or is removed.

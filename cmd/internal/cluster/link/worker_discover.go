@@ -130,6 +130,7 @@ func (w *Worker) adopt(v view) {
 	w.admission = admission
 	w.remote = v.Remote
 	w.named = v.Servers
+	w.heldAt = time.Now() // a server may accept a link whose answer never arrives
 	w.postSelf()
 	for _, name := range slices.Sorted(maps.Keys(v.Servers)) {
 		if s := w.servers[name]; s == nil {

@@ -119,6 +119,7 @@ func (s *server) forget(ended *conn) {
 	}
 	s.conn = nil
 	s.view = nil
+	s.worker.heldAt = time.Now()
 }
 
 // adaptPing halves the interval of pings after two links in a row were closed before their first.
