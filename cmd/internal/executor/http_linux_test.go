@@ -21,6 +21,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -31,6 +32,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
+	"github.com/orrery-scheduler/orrery/internal/work"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -199,6 +202,26 @@ func TestCancelHTTPCall(t *testing.T) {
 	m.End(1, orrery.ReasonUser)
 	if r := m.wait(1); r.Reason != orrery.ReasonUser {
 		t.Error(r)
+	}
+}
+
+func TestACancelledPostMayHaveTakenEffect(t *testing.T) {
+	t.Parallel()
+	var arrived atomic.Bool
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		arrived.Store(true)
+		<-r.Context().Done()
+	}))
+	t.Cleanup(server.Close)
+	m := newMember(t)
+	m.Start(order(1, "http", map[string]string{"method": "POST", "url": server.URL}))
+	eventually(t, "the request", arrived.Load)
+	m.End(1, orrery.ReasonUser)
+	r := m.wait(1)
+	attempt := &orrerypb.AttemptRecord{Reason: string(r.Reason), Result: wire.FromResult(r)}
+	slot := &orrerypb.SlotRecord{N: 1, Attempts: []*orrerypb.AttemptRecord{attempt}}
+	if doubt := work.DoubtOfSlot(slot, true); r.Reason != orrery.ReasonUser || doubt != work.CallSent {
+		t.Errorf("%q with the doubt %q: %s", r.Reason, doubt, r.Output)
 	}
 }
 
