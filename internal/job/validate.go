@@ -2,6 +2,7 @@ package job
 
 import (
 	"cmp"
+	"fmt"
 	"iter"
 	"maps"
 	"math"
@@ -270,11 +271,23 @@ func (j Job) checkLimits(cfg ClusterConfig) error {
 	if err != nil {
 		return err
 	}
-	if j.KillGrace > cfg.LostAfter-killGraceReserve {
-		return check.Valuef("kill_grace", "%s: must be at least %s shorter than the cluster's lost_after, %s",
-			j.KillGrace, killGraceReserve, cfg.LostAfter)
+	return j.checkKillGrace(cfg.LostAfter)
+}
+
+func (j Job) checkKillGrace(lostAfter time.Duration) error {
+	grace, longest := j.KillGrace, lostAfter-killGraceReserve
+	if grace == schedule.NoTime {
+		grace = 0
 	}
-	return nil
+	if grace <= longest {
+		return nil
+	}
+	cure := fmt.Sprintf("raise lost_after to %s", grace+killGraceReserve)
+	if longest >= 0 {
+		cure = fmt.Sprintf("shorten kill_grace to %s, or %s", longest, cure)
+	}
+	return check.Valuef("kill_grace", "%s: must be at least %s shorter than the cluster's lost_after, %s; %s",
+		grace, killGraceReserve, lostAfter, cure)
 }
 
 func (j Job) checkOnLost(ClusterConfig) error {
