@@ -371,3 +371,13 @@ func TestARestoreKeepsARejectionAndAsksAgainForAnApproval(t *testing.T) {
 	s.expect(1, "cancelled rejected")
 	s.expect(2, "approval")
 }
+
+func TestARejectedRetryHandsOnNoValues(t *testing.T) {
+	s := newApprovals(t, "put deploy")
+	s.do("run deploy p=version:2", "approve 1", "work 1 fail", "retry 1 values=version:3")
+	begins(t, s.answer(nil, &orrerypb.Approve{Execution: 2, Reject: true}), "done")
+	s.do("retry 2")
+	if got := s.record(3).Given.GetPlain()["version"]; got != "2" {
+		t.Errorf("the next retry has version %q, want 2", got)
+	}
+}

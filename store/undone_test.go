@@ -144,6 +144,8 @@ func TestAttentionFollowsTheWork(t *testing.T) {
 		"no retry is advised beside a run for the same work": acme + "run a date=2 p=c:acme; = a failed day=2 repairing=2",
 		"a retry with other values does their work too": acme + `run a date=2 p=c:x; work 2 fail
 			retry 1 values=c:x; work 3 ok; =`,
+		"the original values end it after a retry with mistyped ones": acme + `retry 1 values=c:acne; work 2 fail
+			= a failed day=2 retry=2; run a date=2 p=c:acme; work 3 ok; =`,
 		"an edit of needs does not lose it": `put a for_date=previous; put b needs=a; put c needs=b
 			run a date=1; work 1 ok; chain 1 b; run a date=2; put c needs=a; =
 			work 2 ok; work 3 ok; chain 3 b; chain 3 c; work 4 ok; work 5 ok; = c stranded day=1`,
