@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
@@ -146,6 +147,12 @@ func TestAttentionFollowsTheWork(t *testing.T) {
 			retry 1 values=c:x; work 3 ok; =`,
 		"the original values end it after a retry with mistyped ones": acme + `retry 1 values=c:acne; work 2 fail
 			= a failed day=2 retry=2; run a date=2 p=c:acme; work 3 ok; =`,
+		"a failed boot is made up for only on its member": "put a schedule=@reboot" + notifies + `
+			boot m1 1 a; done 1 fail; boot m2 1 a; done 2 fail; boot m3 1 a; done 3 ok
+			= a failed retry=1, a failed retry=2; recovered
+			retry 2; = a failed repairing=4, a failed retry=1; assign 4 on=m2; done 4 fail; = a failed retry=1, a failed retry=4
+			boot m2 2 a; done 5 ok; = a failed retry=1; recovered
+			run a; work 6 ok; =; recovered 6`,
 		"an edit of needs does not lose it": `put a for_date=previous; put b needs=a; put c needs=b
 			run a date=1; work 1 ok; chain 1 b; run a date=2; put c needs=a; =
 			work 2 ok; work 3 ok; chain 3 b; chain 3 c; work 4 ok; work 5 ok; = c stranded day=1`,
@@ -250,4 +257,13 @@ func TestARestoreDoesNotAdviseAnImportThatIsDone(t *testing.T) {
 	s.tell(t, "run a date=2 own; work 3 ok; = b missed day=2 retry=2")
 	own, _ := r.into("OLD", s)
 	own.tell(t, "= b missed day=2 retry=2")
+}
+
+func TestTheFailedBootsOfTwoMembersAreRetriedTogether(t *testing.T) {
+	s := scripted(t)
+	s.tell(t, `put a schedule=@reboot; boot m1 1 a; done 1 fail; boot m2 1 a; done 2 fail; boot m3 1 a; done 3 ok`)
+	for _, id := range []uint64{1, 2} {
+		finish := &orrerypb.Command_Repair{Repair: &orrerypb.Repair{Execution: id, Intent: uint32(work.Finish)}}
+		begins(t, s.send(nil, &orrerypb.Command{Body: finish}), "done")
+	}
 }

@@ -221,4 +221,5 @@ const (
 	NamedWaits      // the report that an execution has no member names the wait that it is about
 	CalendarSpans   // the edit of a calendar ends a span of fired due times
 	KeptPromises    // a job that is enabled again before its finish_by keeps the promise that it had
+	BootFailures    // the failure of a run for a boot stays undone until the job succeeds on that member
 )

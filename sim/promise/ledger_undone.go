@@ -54,7 +54,7 @@ func (b *backlog) owedAt(index uint64) int {
 }
 
 // undone is work that a job has not done; it never changes. Each piece of owed work has one. Other executions share one
-// for their failures, and one for their misses.
+// for their failures, and one for their misses. The failed boots of each member share one of their own.
 type undone struct {
 	task
 	x      *execution // the latest for it
@@ -62,6 +62,8 @@ type undone struct {
 	owed   bool
 	missed bool // no run has failed at it
 	former bool // from before owedFrom
+
+	member string // whose boot has failed; "": it is other work
 
 	leftOut  bool // only the members that x lacks are undone, which delays no recovery
 	outdated bool // x has succeeded before the repair of a parent, which delays no recovery either
@@ -74,7 +76,7 @@ func (u *undone) shares(o *undone) bool {
 	if u.owed {
 		return o.owed && o.task == u.task
 	}
-	return !o.owed && o.missed == u.missed
+	return !o.owed && o.missed == u.missed && o.member == u.member
 }
 
 // continuedBy reports whether an execution is the one that has left the work, or its repair.
@@ -87,6 +89,8 @@ func (u *undone) doneBy(x *execution, cause orrery.CauseKind) bool {
 		return true
 	case x.formerEnds != nil && x.id < u.x.id:
 		return false
+	case u.member != "":
+		return x.subject == "" && x.hasSucceededOn(u.member)
 	case u.former:
 		return !x.ofBackfill()
 	case x.covers(u.task), x.corrected() == u.task:
@@ -95,6 +99,13 @@ func (u *undone) doneBy(x *execution, cause orrery.CauseKind) bool {
 		return false
 	}
 	return x.day > u.day || x.day == 0 || (cause == orrery.CauseScheduled && x.id > u.x.id)
+}
+
+// hasSucceededOn reports whether an attempt of an execution has succeeded on a member.
+func (x *execution) hasSucceededOn(member string) bool {
+	return slices.ContainsFunc(x.attempts, func(a *attempt) bool {
+		return a.member == member && a.outcome == orrery.OutcomeSucceeded
+	})
 }
 
 // corrected returns the task that the repair of a first run has by its own values, or else the task of an execution.
@@ -117,6 +128,9 @@ func (r *reader) trackWork(x *execution, end *orrerypb.Event) {
 	if left.former && ran {
 		b.undone = nil // only the latest run counted
 	}
+	if r.raised >= fineWorkFrom && x.cause == orrery.CauseBoot && !x.owed && !left.missed && len(x.attempts) > 0 {
+		left.member = x.attempts[0].member
+	}
 	if r.raised >= fineWorkFrom {
 		b.forgetUncertain(x, r.isAskedFor(x))
 		r.settleMembers(x)
@@ -138,6 +152,9 @@ func (r *reader) trackWork(x *execution, end *orrerypb.Event) {
 		}
 	case i >= 0:
 		left.missed = left.missed && b.undone[i].missed
+		if !left.owed {
+			left.member = cmp.Or(b.undone[i].member, left.member)
+		}
 		b.undone = slices.Delete(b.undone, i, i+1)
 		b.leave(left)
 	case x.formerEnds != nil: // its first end was dealt with

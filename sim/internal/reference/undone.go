@@ -7,13 +7,14 @@ import (
 )
 
 // undone is work that a job has not done. Each piece of owed work has one. Other runs share one for their failures, and
-// one for their misses.
+// one for their misses. The failed boots of each member share one of their own.
 type undone struct {
 	run    *Run // the latest for it
 	date   string
 	owed   bool
 	missed bool   // no run has failed at it
 	input  string // of the run, when it ended
+	member string // whose boot has failed; "": it is other work
 
 	leftOut  bool // only the members that the run lacks are undone, which delays no recovery
 	outdated bool // the run has succeeded before the repair of a parent, which delays no recovery either
@@ -24,7 +25,7 @@ func (u undone) shares(o undone) bool {
 	if u.owed {
 		return o.isOwedFor(u.date, u.run.subject) && o.run.due == u.run.due && o.run.chain == u.run.chain
 	}
-	return !o.owed && u.missed == o.missed
+	return !o.owed && u.missed == o.missed && u.member == o.member
 }
 
 func (u undone) isOwedFor(date, subject string) bool {
@@ -46,6 +47,8 @@ func (u undone) doneBy(r *Run) bool {
 		return true
 	case r.former != Open && r.number < u.run.number:
 		return false
+	case u.member != "":
+		return r.subject == "" && slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.Member == u.member })
 	case r.Date == u.date && r.work.covers(u.run.work):
 		return true
 	case r.Date == u.date && r.Cause == Repaired && len(r.parents) == 0 &&
@@ -64,6 +67,9 @@ func (s *Scheduler) trackWork(r *Run) (settled bool) {
 	if r.isForSomeMembers() {
 		left.input = "" // equal values do not make it the work of all members
 	}
+	if r.Cause == Booted && !r.owed && r.failed() && r.hadAttempt() && !s.CoarseWork {
+		left.member = r.pinned[0]
+	}
 	if !s.CoarseWork && !r.withdrawn() {
 		settled = s.settleItems(r) && r.Outcome == Succeeded
 		s.settleMembers(r)
@@ -81,6 +87,9 @@ func (s *Scheduler) trackWork(r *Run) (settled bool) {
 		}
 	case i >= 0 && r.Through == 0:
 		left.missed = left.missed && t.undone[i].missed
+		if !left.owed {
+			left.member = cmp.Or(t.undone[i].member, left.member)
+		}
 		t.undone = slices.Delete(t.undone, i, i+1)
 		t.leave(left)
 	case r.former != Open: // its first end was dealt with

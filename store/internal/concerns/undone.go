@@ -110,6 +110,7 @@ func (in *inspection) addUndone(j *orrerypb.JobState, u *orrerypb.Undone) *orrer
 		if culprit, broken := in.failedUpstream(x.WaitsFor, x); culprit != nil {
 			in.blame(c, culprit, broken)
 		}
+	case owed.IsOfBoot(u): // the job's other failures were on other members
 	case x != nil && !u.Missed && !u.Chained && c.Repairing == 0: // prefer a repair that also continues the chain
 		if link := in.brokenLink(j); link != nil && link.Root != link.Id && facts.SameWork(link, x) {
 			in.blame(c, j, link)

@@ -9,9 +9,9 @@
 //
 // A run that fails, is missed or is dropped leaves an undone record in its job. The record is independent of the
 // history, and stays until the work is done or a person dismisses it. Each piece of owed work has its own record. All
-// other runs of a job share one record for failures and one for misses, which the next regular success removes. The
-// reasons are in docs/dev/decisions/016, and the simulator's promise owed-visible checks that undone work stays
-// listed.
+// other runs of a job share one record for failures and one for misses, which the next regular success removes. Only
+// the failed boots of each member are kept apart. The reasons are in docs/dev/decisions/016, and the simulator's
+// promise owed-visible checks that undone work stays listed.
 //
 // The package owns records.Undone and records.UndoneAges. In a job it writes the counts of these records and the
 // latest date done, and it ends the job's lateness. In an execution it writes which work the run is for, whether that

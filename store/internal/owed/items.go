@@ -97,8 +97,8 @@ func recordsOnDate(tx *txn.Tx, j *txn.Job, x *txn.Execution) []*orrerypb.Undone 
 		prefix = WorkKey(work.KeyOf(x).OfDate())
 	}
 	all := undoneWithPrefix(tx.KV, j.JobState, prefix)
-	for _, name := range []string{sharedFailure, SharedMiss} {
-		if u := load.Undone(tx.KV, j.Uid, name); u != nil && u.Date == x.Date {
+	for _, u := range sharedRecords(tx.KV, j.JobState) {
+		if u.Date == x.Date {
 			all = append(all, u)
 		}
 	}

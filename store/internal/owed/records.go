@@ -33,7 +33,7 @@ func WorkKey(k work.Key) string {
 
 func datePrefix(date int32) string { return records.Number(uint64(date)) }
 
-// undoneWithPrefix returns the owed records of a job whose names have the given prefix, in the order of their names.
+// undoneWithPrefix returns the records of a job whose names have the given prefix, in the order of their names.
 func undoneWithPrefix(t *kv.Tx, j *orrerypb.JobState, prefix string) (all []*orrerypb.Undone) {
 	if j.Undone == 0 {
 		return nil
@@ -81,12 +81,24 @@ func OwnUndone(t *kv.Tx, j *orrerypb.JobState, k work.Key) (found *orrerypb.Undo
 }
 
 // WorkKeyOf returns the key of an undone record within its job: its [WorkKey] if the work is owed, and otherwise the
-// key of the shared record for misses or for failures.
+// key of the shared record for misses, for failures, or for the failed boots of one member.
 func WorkKeyOf(u *orrerypb.Undone) string {
 	if u.Owed {
 		return WorkKey(work.KeyOf(u))
 	}
+	if IsOfBoot(u) {
+		return sharedFailure + records.Number(u.Subject)
+	}
 	return pick.If(u.Missed, SharedMiss, sharedFailure)
+}
+
+// sharedRecords returns the records of a job for work that is not owed: those for failures, and then that for misses.
+func sharedRecords(t *kv.Tx, j *orrerypb.JobState) []*orrerypb.Undone {
+	all := undoneWithPrefix(t, j, sharedFailure)
+	if u := load.Undone(t, j.Uid, SharedMiss); u != nil {
+		all = append(all, u)
+	}
+	return all
 }
 
 // UndoneAgeKey returns the key of an undone record in [records.UndoneAges], the index that orders the records of the

@@ -109,6 +109,9 @@ func (all Standings) OfRetry(x *orrerypb.ExecutionRecord, command *orrerypb.Repa
 	}
 	s.State = string(state)
 	s.By = by
+	if IsOfBoot(l.recordOf(x)) { // any newer success was on another member
+		return s
+	}
 	s.NewerSuccess = l.successAfter(x, func(other *orrerypb.ExecutionRecord) bool {
 		isNamed := func(d *orrerypb.Doubt) bool { return d.Execution == other.Id }
 		return other.Id != by && !slices.ContainsFunc(s.Doubts, isNamed) && !doersOfItems(x)[other.Id]

@@ -156,12 +156,7 @@ func hasFailedSlot(x *orrerypb.ExecutionRecord) bool {
 // work has the run's date. It was also given the same values as the run, or its command would see the same values.
 func (l *lookup) undoneFor(run *txn.Execution) *orrerypb.ExecutionRecord {
 	input := inputOf(run)
-	near := undoneLike(l.KV, l.job, run, input)
-	for _, name := range []string{sharedFailure, SharedMiss} {
-		if u := load.Undone(l.KV, l.job.Uid, name); u != nil {
-			near = append(near, u)
-		}
-	}
+	near := append(undoneLike(l.KV, l.job, run, input), sharedRecords(l.KV, l.job)...)
 	slices.SortStableFunc(near, func(a, b *orrerypb.Undone) int { return cmp.Compare(a.AtNs, b.AtNs) })
 	for _, u := range slices.Backward(near) {
 		isMeant := u.Date == run.Date && u.Occurrence == 0 && (u.Subject == run.Subject || hasSameInput(run, input, u))

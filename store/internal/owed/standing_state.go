@@ -34,7 +34,12 @@ func (l *lookup) stateOf(old *txn.Execution) (work.State, uint64) {
 		u = oldestWithInput(l.KV, l.job, old) // see retriesOtherWork
 		asRecord = cmp.Or(u, asRecord)
 	}
-	doesIt := func(other *orrerypb.ExecutionRecord) bool { return l.wouldDo(l.withDefinition(other), asRecord) }
+	doesIt := func(other *orrerypb.ExecutionRecord) bool {
+		if IsOfBoot(u) {
+			return runsOnMemberOf(other, u)
+		}
+		return l.wouldDo(l.withDefinition(other), asRecord)
+	}
 	isAtIt := func(open *orrerypb.ExecutionRecord) bool {
 		isForIt := x.Owed || open.Repairs != 0 || isStartedByHand(open) // the next due time is no retry of regular work
 		return isForIt && (doesIt(open) || l.runsLeftItem(open, old, asRecord) || l.runsLackingMember(open, old))
@@ -155,12 +160,17 @@ func (l *lookup) recordOf(x *orrerypb.ExecutionRecord) *orrerypb.Undone {
 	if x.Owed {
 		return load.Undone(l.KV, l.job.Uid, WorkKey(work.KeyOf(x)))
 	}
-	for _, name := range []string{sharedFailure, SharedMiss} {
-		if u := load.Undone(l.KV, l.job.Uid, name); u != nil && u.SinceNs <= x.ClosedNs {
+	var found *orrerypb.Undone
+	for _, u := range sharedRecords(l.KV, l.job) {
+		switch {
+		case u.SinceNs > x.ClosedNs:
+		case !IsOfBoot(u):
+			found = cmp.Or(found, u)
+		case u.Execution == x.Id, runsOnMemberOf(x, u):
 			return u
 		}
 	}
-	return nil
+	return found
 }
 
 // hasFailedBooking reports whether the booking of x still shows its failure, which it does even without a record.
@@ -191,7 +201,8 @@ func (l *lookup) runsLeftItem(open *orrerypb.ExecutionRecord, old *txn.Execution
 	if !items.HasRows(old.ExecutionRecord) || !sharesItems(l.withDefinition(open), old, u, l.isAskedFor(open)) {
 		return false
 	}
-	return l.runsAnyOf(open, items.Filter(items.CurrentRows(old.ExecutionRecord), items.State.Left))
+	left := items.Filter(items.CurrentRows(old.ExecutionRecord), items.State.Left)
+	return l.runsAnyOf(open, left)
 }
 
 // runsAnyOf reports whether an execution has done one of some items, or is to run one.

@@ -145,6 +145,8 @@ func doesWork(x *txn.Execution, u *orrerypb.Undone) bool {
 		return true
 	case beganBefore(x, u):
 		return false
+	case IsOfBoot(u):
+		return runsOnMemberOf(x.ExecutionRecord, u)
 	case u.Former: // the record predates version 8, so its subject is unknown
 		return x.Backfill == 0
 	case work.KeyOf(x).Covers(work.KeyOf(u)):

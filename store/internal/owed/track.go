@@ -119,6 +119,9 @@ func newRecord(tx *txn.Tx, j *txn.Job, x *txn.Execution) *orrerypb.Undone {
 	if tx.Has(feature.Work) && !isForSomeMembers(x) { // equal values do not make that the work of all members
 		u.Input = inputOf(x)
 	}
+	if hasFailedAtBoot(tx, x) {
+		u.Subject = bootSubject(x.Slots[0].Member)
+	}
 	if x.Subject == 0 {
 		return u
 	}
@@ -181,6 +184,9 @@ func advanceRecord(tx *txn.Tx, j *txn.Job, x *txn.Execution, former *orrerypb.Un
 	u.Missed = u.Missed && former.Missed
 	u.SinceNs = former.SinceNs
 	u.Booking = former.Booking
+	if IsOfBoot(former) && !u.Owed {
+		u.Subject = former.Subject
+	}
 	isCorrected := tx.Has(feature.Work) && facts.HasStarted(x.ExecutionRecord) && x.SharedGiven == nil && !u.Chained
 	if !isCorrected || u.Values == nil {
 		u.Values = cmp.Or(former.Values, u.Values)
@@ -190,7 +196,7 @@ func advanceRecord(tx *txn.Tx, j *txn.Job, x *txn.Execution, former *orrerypb.Un
 }
 
 // affectedRecords returns the undone records that the end of an execution can affect by its key: those for the work that
-// the key covers, and the job's two shared records.
+// the key covers, and the job's shared records.
 func affectedRecords(tx *txn.Tx, j *txn.Job, x *txn.Execution) (near []*orrerypb.Undone) {
 	if j.Undone == 0 {
 		return nil
@@ -198,14 +204,17 @@ func affectedRecords(tx *txn.Tx, j *txn.Job, x *txn.Execution) (near []*orrerypb
 	own := work.KeyOf(x)
 	ofAnyChain := own
 	ofAnyChain.Origin = 0
-	names := slices.Compact([]string{WorkKey(own), WorkKey(ofAnyChain), WorkKey(own.OfDate()), sharedFailure, SharedMiss})
-	if other := correctedSubject(x); other != x.Subject {
-		names = append(names, WorkKey(work.Key{Date: x.Date, Subject: other}))
-	}
-	for _, key := range names {
-		if u := load.Undone(tx.KV, j.Uid, key); u != nil {
+	add := func(key work.Key) {
+		if u := load.Undone(tx.KV, j.Uid, WorkKey(key)); u != nil {
 			near = append(near, u)
 		}
+	}
+	for _, key := range slices.Compact([]work.Key{own, ofAnyChain, own.OfDate()}) {
+		add(key)
+	}
+	near = append(near, sharedRecords(tx.KV, j.JobState)...)
+	if other := correctedSubject(x); other != x.Subject {
+		add(work.Key{Date: x.Date, Subject: other})
 	}
 	return near
 }
