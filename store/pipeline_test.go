@@ -11,6 +11,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/history"
@@ -370,4 +371,23 @@ func TestASecretResultReachesOnlyItsOwnItem(t *testing.T) {
 			t.Errorf("%v", shown)
 		}
 	}
+}
+
+func TestAnItemIsRetriedWhileAManualRunDoesAnother(t *testing.T) {
+	p := newPipeline(t, "put bill each=a,b,c,d")
+	p.failing = []string{"bill:b", "bill:c", "bill:d"}
+	p.expect("run bill", "bill:a bill:b! bill:c! bill:d!")
+	p.failing = nil
+	p.do(t, "run bill items=b", "assign 2 on=m1")
+	finish := func(names ...string) string {
+		repair := &orrerypb.Repair{Execution: 1, Items: names, Intent: uint32(work.Finish)}
+		return p.send(nil, &orrerypb.Command{Body: &orrerypb.Command_Repair{Repair: repair}})
+	}
+	begins(t, finish(), "conflict")
+	begins(t, finish("b", "c"), "conflict")
+	begins(t, finish("c"), "done")
+	p.do(t, "assign 3 on=m1")
+	p.expect("done 2 ok", "bill:c")
+	p.expect("retry 3", "bill:d")
+	p.attention("")
 }

@@ -66,6 +66,7 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 	r.unapproved = r.Cause == Repaired && !s.CoarseWork && (reason == "rejected" || reason == "unapproved")
 	r.leaveArrivals()
 	r.noteTakenOver()
+	r.noteDoneMeanwhile()
 	s.noteMovedItems(r)
 	s.Closed = append(s.Closed, r)
 	s.open = without(s.open, r)

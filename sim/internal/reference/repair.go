@@ -87,6 +87,7 @@ func (s *Scheduler) replace(old *Run, how Repair) *Run {
 	})
 	s.refreshValues(r)
 	old.repairedBy = r
+	r.repairs = old
 	if r.completes {
 		r.tree.open--
 	} else if !r.redoes {

@@ -235,6 +235,7 @@ type Run struct {
 	again      []Item            // of a repair: what it runs again
 	elsewhere  map[int]*Part     // by index: the rows that it has left, and that another chain has done since
 	repairedBy *Run
+	repairs    *Run // that it takes the place of; nil: none
 	parents    []*Run
 	tree       *tree
 	backfill   *Backfill

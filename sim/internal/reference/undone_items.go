@@ -29,6 +29,19 @@ func (r *Run) noteDoneElsewhere(item Item, done *Part, result Result) {
 	}
 }
 
+// noteDoneMeanwhile notes in a repair that has just ended which of its items other chains have done while it was open.
+func (r *Run) noteDoneMeanwhile() {
+	if r.repairs == nil || r.redoes {
+		return
+	}
+	for _, p := range r.currentRows() {
+		done := r.repairs.elsewhere[p.Index]
+		if done != nil && done.name() == p.name() && p.standing == ordinary && !p.succeeded() {
+			r.noteDoneElsewhere(p.Item, done, done.result)
+		}
+	}
+}
+
 // leftRows returns the rows that undone work still stands for.
 func (u undone) leftRows() []*Part {
 	wantsAway := u.run.Outcome == Succeeded || u.run.completes

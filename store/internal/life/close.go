@@ -52,6 +52,7 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.R
 	x.Reason = string(reason)
 	owed.YieldDueTime(x)
 	owed.NoteTakenOver(tx, x)
+	owed.NoteDoneMeanwhile(tx, x)
 	chains.WithdrawValues(tx, x)
 	x.ClosedNs = tx.At
 	x.ClosedIndex = tx.Index

@@ -172,11 +172,27 @@ func noteDoneElsewhere(old *txn.Execution, row, done *orrerypb.ItemRow, results 
 	}
 }
 
-// NoteLateSuccess records in a repair that an item needs no further run, because its lost attempt in slot i of the earlier
-// execution x has succeeded after all. It does nothing if the repair has no items, or has settled that item itself.
-func NoteLateSuccess(tx *txn.Tx, repair, x *txn.Execution, i int, result *orrerypb.Result) {
-	if x.Progress == nil || !haveLikeItems(repair, x) {
+// NoteDoneMeanwhile records in the closing repair x which of its items other chains have done while it was open. Those
+// have noted their successes in the execution that x repairs, since the undone record still named that one.
+func NoteDoneMeanwhile(tx *txn.Tx, x *txn.Execution) {
+	old := ExecutionRecord(tx, x.Repairs)
+	if len(old.GetDoneElsewhere()) == 0 || x.Redoes || !tx.Has(feature.Work) {
 		return
+	}
+	for _, row := range items.Filter(items.CurrentRows(x.ExecutionRecord), items.State.Left) {
+		isSame := func(done *orrerypb.ItemRow) bool { return done.Index == row.Index && done.Text == row.Text }
+		if i := slices.IndexFunc(old.DoneElsewhere, isSame); i >= 0 {
+			noteDoneElsewhere(x, row, old.DoneElsewhere[i], old.Carried[items.Key(old, row)])
+		}
+	}
+}
+
+// NoteLateSuccess records in a repair that an item needs no further run, because its lost attempt in slot i of the earlier
+// execution x has succeeded after all. It does nothing, and returns false, if the repair has no items, or has settled
+// that item itself.
+func NoteLateSuccess(tx *txn.Tx, repair, x *txn.Execution, i int, result *orrerypb.Result) (noted bool) {
+	if x.Progress == nil || !haveLikeItems(repair, x) {
+		return false
 	}
 	done := items.RowOf(x.ExecutionRecord, i, x.Slots[i])
 	done.State = string(items.Succeeded)

@@ -102,7 +102,7 @@ func (all Standings) OfRetry(x *orrerypb.ExecutionRecord, command *orrerypb.Repa
 	if command.Redo {
 		return s
 	}
-	state, by := l.stateOf(old)
+	state, by := l.stateOf(old, command.Items)
 	if state == work.Undone {
 		s.Doubts = l.doubtsOfRetry(old, retry, command.Items)
 		state = pick.If(len(s.Doubts) == 0, work.Undone, work.InDoubt)

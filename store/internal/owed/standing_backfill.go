@@ -21,7 +21,7 @@ func (all Standings) SettledDates(backfill, uid uint64) []int32 {
 	for _, id := range load.AllClosedIDs(l.KV, uid) {
 		x := load.Execution(l.KV, id)
 		if x.Backfill == backfill && x.Outcome != uint32(orrery.OutcomeSucceeded) {
-			state, _ := l.stateOf(l.withDefinition(x))
+			state, _ := l.stateOf(l.withDefinition(x), nil)
 			isLeft[x.Date] = isLeft[x.Date] || !state.IsSettled()
 		}
 	}

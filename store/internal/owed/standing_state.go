@@ -19,11 +19,12 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// stateOf returns the state of the work that old has not done, and the execution that the state is about, or 0.
-func (l *lookup) stateOf(old *txn.Execution) (work.State, uint64) {
+// stateOf returns the state of the work that old has not done, and the execution that the state is about, or 0. With
+// names, an open execution that runs only other items does not count.
+func (l *lookup) stateOf(old *txn.Execution, names []string) (work.State, uint64) {
 	x := old.ExecutionRecord
 	if x.RepairedBy != 0 {
-		return l.stateOfRepair(x)
+		return l.stateOfRepair(x, names)
 	}
 	if x.DoneBy != 0 {
 		return work.Done, x.DoneBy
@@ -42,7 +43,7 @@ func (l *lookup) stateOf(old *txn.Execution) (work.State, uint64) {
 	}
 	isAtIt := func(open *orrerypb.ExecutionRecord) bool {
 		isForIt := x.Owed || open.Repairs != 0 || isStartedByHand(open) // the next due time is no retry of regular work
-		return isForIt && (doesIt(open) || l.runsLeftItem(open, old, asRecord) || l.runsLackingMember(open, old))
+		return isForIt && (doesIt(open) || l.runsLeftItem(open, old, asRecord, names) || l.runsLackingMember(open, old))
 	}
 	if open := l.firstOpen(x.Date, isAtIt); open != nil {
 		return work.UnderWay, open.Id
@@ -104,7 +105,7 @@ func doersOfItems(x *orrerypb.ExecutionRecord) map[uint64]bool {
 }
 
 // stateOfRepair is stateOf for an execution that has a repair. The work stands as the last repair has left it.
-func (l *lookup) stateOfRepair(x *orrerypb.ExecutionRecord) (work.State, uint64) {
+func (l *lookup) stateOfRepair(x *orrerypb.ExecutionRecord, names []string) (work.State, uint64) {
 	repair := load.Execution(l.KV, x.RepairedBy)
 	switch {
 	case repair.GetUid() != x.Uid || repair.Id <= x.Id: // the repair has left the history
@@ -117,7 +118,7 @@ func (l *lookup) stateOfRepair(x *orrerypb.ExecutionRecord) (work.State, uint64)
 	case repair.Outcome == uint32(orrery.OutcomeSucceeded):
 		return work.Done, repair.Id
 	}
-	state, by := l.stateOf(l.withDefinition(repair))
+	state, by := l.stateOf(l.withDefinition(repair), names)
 	if state == work.Undone {
 		return work.Continued, repair.Id
 	}
@@ -196,12 +197,14 @@ func (l *lookup) isAskedFor(x *orrerypb.ExecutionRecord) bool {
 }
 
 // runsLeftItem reports whether an open execution of another chain is to run one of the items that old has left. u
-// describes the work of old.
-func (l *lookup) runsLeftItem(open *orrerypb.ExecutionRecord, old *txn.Execution, u *orrerypb.Undone) bool {
+// describes the work of old. With names, only those items count.
+func (l *lookup) runsLeftItem(open *orrerypb.ExecutionRecord, old *txn.Execution, u *orrerypb.Undone, names []string) bool {
 	if !items.HasRows(old.ExecutionRecord) || !sharesItems(l.withDefinition(open), old, u, l.isAskedFor(open)) {
 		return false
 	}
+	alone := partsLeftAlone(old.ExecutionRecord, names)
 	left := items.Filter(items.CurrentRows(old.ExecutionRecord), items.State.Left)
+	left = slices.DeleteFunc(left, func(row *orrerypb.ItemRow) bool { return alone[items.IndexName(row.Index)] })
 	return l.runsAnyOf(open, left)
 }
 
