@@ -113,7 +113,16 @@ func RowOf(x *orrerypb.ExecutionRecord, i int, slot *orrerypb.SlotRecord) *orrer
 		row.Member = slot.Member
 		row.ExitCode = slot.Attempts[n-1].GetResult().GetExitCode()
 	}
+	if IsSpared(slot) {
+		row.Member = slot.Member
+	}
 	return row
+}
+
+// IsSpared reports whether a slot of a repair has succeeded without an attempt, because the lost attempt that it was to
+// repeat has turned out to have succeeded.
+func IsSpared(slot *orrerypb.SlotRecord) bool {
+	return slot.N == 0 && slot.TakenOverBy != 0 && execution.Outcome(slot.Outcome) == execution.OutcomeSucceeded
 }
 
 func stateOfSlot(slot *orrerypb.SlotRecord) State {

@@ -25,7 +25,7 @@ func eachItemOnce(t *checker) {
 }
 
 // checkSuccesses checks that no process of a slot follows a successful one, unless that was declared lost, and that
-// each slot of a successful execution has had one.
+// each slot of a successful execution has had one. In a repair, that can be a late success of an earlier execution.
 func (t *checker) checkSuccesses(x *execution, slots int) {
 	l, done := t.ledger(), map[int]*Process{}
 	for _, p := range l.processes[x.id] {
@@ -37,14 +37,35 @@ func (t *checker) checkSuccesses(x *execution, slots int) {
 			done[p.Attempt.Slot] = p
 		}
 	}
+	spare, last := l.lateSuccessesFor(x), x.lastAttempts()
 	for slot := 0; slot < slots && x.outcome == orrery.OutcomeSucceeded; slot++ {
-		if p := done[slot]; p == nil || p.until() > x.closed.at {
+		if last[slot] == nil && spare > 0 {
+			spare--
+		} else if p := done[slot]; p == nil || p.until() > x.closed.at {
 			t.violation(x.closed.at,
 				"execution %d of %s succeeded at %s, before a process had succeeded for slot %d of %d",
 				x.id, x.job.name, moment(x.closed.at), slot, slots)
 			return
 		}
 	}
+}
+
+// lateSuccessesFor counts the items that a closed repair has not run, and that had succeeded by its end in a lost attempt
+// of an execution that it repairs.
+func (l *ledger) lateSuccessesFor(x *execution) int {
+	indexes := map[int]bool{}
+	for old := x.repairs; old != nil; old = old.repairs {
+		for _, p := range l.processes[old.id] {
+			a := l.assignmentOf(p)
+			if p.Result.Succeeded && p.until() <= x.closed.at && a != nil && a.outcome == orrery.OutcomeLost {
+				indexes[p.Index] = true
+			}
+		}
+	}
+	for _, p := range l.processes[x.id] {
+		delete(indexes, p.Index)
+	}
+	return len(indexes)
 }
 
 // parallelRespected checks that no more slots of an execution have processes at once than parallel allows, and that

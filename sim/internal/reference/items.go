@@ -167,7 +167,7 @@ func (r *Run) addParts(members []string) {
 // width returns how many of a total of parts may be due or running at once, and whether those are a canary: a batch
 // that must succeed before more start.
 func (r *Run) width(total int) (n int, canary bool) {
-	succeeded := len(where(r.Parts, (*Part).succeeded))
+	succeeded := len(where(r.Parts, func(p *Part) bool { return p.succeeded() && p.N > 0 }))
 	for _, batch := range r.Def.Canary {
 		n += share(batch, total)
 		if succeeded < n {

@@ -59,7 +59,8 @@ func (s *Scheduler) StaysLost(p *Part, n int, result Result) {
 }
 
 // stopRepeat is for the late success of a part whose latest repair has parts already, or has ended. If the repair has
-// not begun that item or member, it ends there as lost. The next repair counts it as done.
+// not begun that item or member, it ends there: as succeeded in a fan-out, and otherwise as lost. The next repair counts
+// it as done.
 func (s *Scheduler) stopRepeat(p *Part, result Result) {
 	repair := p.Run
 	for repair.repairedBy != nil {
@@ -74,12 +75,18 @@ func (s *Scheduler) stopRepeat(p *Part, result Result) {
 		if repair == p.Run || cmp.Or(row.key, row.Member) != cmp.Or(p.key, p.Member) || !(isLeft || waits) {
 			continue
 		}
-		if p.Run.FansOut() && repair.FansOut() {
+		fansOut := p.Run.FansOut() && repair.FansOut()
+		if fansOut {
 			repair.noteDoneElsewhere(row.Item, p, result)
 		}
 		if waits {
 			row.State = Ended
 			row.outcome = Lost
+		}
+		if waits && fansOut {
+			row.outcome = Succeeded
+			row.Member = p.Member
+			row.result = Result{Results: result.Results}
 		}
 		if waits && !s.recalling {
 			s.moveOn(repair)

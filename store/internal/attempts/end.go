@@ -123,6 +123,16 @@ func TakeOver(tx *txn.Tx, x *txn.Execution, i int, by uint64) {
 	giveUpSlot(tx, x, i)
 }
 
+// Spare closes a slot of a repair that has had no attempt as succeeded, because the lost attempt that it was to repeat
+// has succeeded after all. That attempt ran on member, in the execution by. The caller must then call
+// [life.CloseIfDone].
+func Spare(tx *txn.Tx, x *txn.Execution, i int, by uint64, member string) {
+	slot := tx.Slot(x, i)
+	slot.TakenOverBy = by
+	slot.Member = member
+	CloseSlot(tx, x, i, orrery.OutcomeSucceeded)
+}
+
 // giveUpSlot closes a waiting slot with the outcome of its last attempt, or as lost if it had no attempt.
 func giveUpSlot(tx *txn.Tx, x *txn.Execution, i int) {
 	CloseSlot(tx, x, i, cmp.Or(orrery.Outcome(facts.LastAttempt(tx.Slot(x, i)).GetOutcome()), orrery.OutcomeLost))

@@ -6,6 +6,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/items"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
@@ -82,12 +83,26 @@ func AwaitsFirstAttempt(slot *orrerypb.SlotRecord) bool {
 // window widens once they have succeeded.
 func setWindow(tx *txn.Tx, x *txn.Execution) {
 	p := x.Progress
-	size, canary := jobs.Window(&x.Def.Job, int(x.Total), int(p.Succeeded))
+	succeeded := int(p.Succeeded)
+	if len(x.DoneElsewhere) > 0 { // otherwise no slot is spared, and none needs to be loaded
+		succeeded -= CountSpared(tx.Slots(x))
+	}
+	size, canary := jobs.Window(&x.Def.Job, int(x.Total), succeeded)
 	p.Parallel = uint32(size)
 	p.Canary = canary
 	if tx.Knob("too-many-items") {
 		p.Parallel++
 	}
+}
+
+// CountSpared returns for how many slots [items.IsSpared] is true. They are no canaries, since they have run nothing.
+func CountSpared(slots []*orrerypb.SlotRecord) (n int) {
+	for _, slot := range slots {
+		if items.IsSpared(slot) {
+			n++
+		}
+	}
+	return n
 }
 
 // failedTooOften reports whether a fan-out must start no further slots: as many slots have failed as stop_after allows,

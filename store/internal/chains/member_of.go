@@ -50,7 +50,7 @@ func HostOf(x *txn.Execution) (host *orrerypb.Parent, byItem bool) {
 func RanOn(x *orrerypb.ExecutionRecord) []string {
 	members := slices.Clone(x.RanOn)
 	for _, slot := range x.Slots {
-		if slot.N > 0 && !x.Elsewhere {
+		if (slot.N > 0 || items.IsSpared(slot)) && !x.Elsewhere {
 			members = append(members, slot.Member)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/items"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -104,6 +105,9 @@ func collectStdout(x *txn.Execution) handedStdout {
 // may have stderr mixed in.
 func stdoutOf(x *txn.Execution, slot *orrerypb.SlotRecord) (text []byte, whole bool) {
 	result, h := facts.LastAttempt(slot).GetResult(), slot.Handed
+	if items.IsSpared(slot) { // the output of a late result is not handed on
+		return nil, false
+	}
 	if h.GetNoStdout() || result.GetReason() == string(orrery.ReasonParameters) {
 		return nil, true
 	}

@@ -84,7 +84,7 @@ func (c *checker) checkProgress(x *orrerypb.ExecutionRecord, def *defs.Definitio
 	if x.Outcome != 0 {
 		return
 	}
-	window, canary := jobs.Window(&def.Job, int(x.Total), int(p.Succeeded))
+	window, canary := jobs.Window(&def.Job, int(x.Total), int(p.Succeeded)-attempts.CountSpared(x.Slots))
 	inProgress, limit := p.Due+p.Running+p.Backoff, uint32(window)
 	failures := pick.If(canary, 1, jobs.FailureLimit(&def.Job, int(x.Total)))
 	stopped := x.Cancelling != "" || (failures > 0 && int(p.Failed) >= failures)

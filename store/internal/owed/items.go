@@ -198,7 +198,7 @@ func NoteLateSuccess(tx *txn.Tx, repair, x *txn.Execution, i int, result *orrery
 	done.State = string(items.Succeeded)
 	isLeft := func(row *orrerypb.ItemRow) bool { return row.Index == done.Index && items.StateOf(row).Left() }
 	if repair.Closed() && !slices.ContainsFunc(items.CurrentRows(repair.ExecutionRecord), isLeft) {
-		return
+		return false
 	}
 	var results *orrerypb.Values
 	if len(result.Results) > 0 {
@@ -206,6 +206,7 @@ func NoteLateSuccess(tx *txn.Tx, repair, x *txn.Execution, i int, result *orrery
 	}
 	noteDoneElsewhere(repair, done, done, results)
 	tx.SaveExecution(repair)
+	return true
 }
 
 // leftRows returns the items that the undone record u stands for now. x is its execution.

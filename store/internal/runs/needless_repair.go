@@ -102,8 +102,8 @@ func leaveOutOfRepair(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord, r
 }
 
 // stopRepeatInRepair is for a late success in slot i of x, whose latest repair has slots already or has ended. If the
-// repair's slot for the same item or member still waits for its first attempt, that slot ends as lost without running.
-// An item also counts as done for the next repair.
+// repair's slot for the same item or member still waits for its first attempt, that slot ends without running: as
+// succeeded in a fan-out, and otherwise as lost. An item also counts as done for the next repair.
 func stopRepeatInRepair(tx *txn.Tx, x *txn.Execution, i int, result *orrerypb.Result) {
 	repair := x
 	for owed.ExecutionRecord(tx, repair.RepairedBy).GetRepairs() == repair.Id {
@@ -123,11 +123,15 @@ func stopRepeatInRepair(tx *txn.Tx, x *txn.Execution, i int, result *orrerypb.Re
 	waiting := slices.IndexFunc(tx.Slots(repair), func(slot *orrerypb.SlotRecord) bool {
 		return attempts.AwaitsFirstAttempt(slot) && values.ResultKey(repair.ExecutionRecord, slot) == key
 	})
-	if waiting >= 0 {
-		attempts.TakeOver(tx, repair, waiting, x.Id)
-		owed.NoteLateSuccess(tx, repair, x, i, result)
-		life.CloseIfDone(tx, repair)
+	if waiting < 0 {
+		return
 	}
+	if owed.NoteLateSuccess(tx, repair, x, i, result) {
+		attempts.Spare(tx, repair, waiting, x.Id, x.Slots[i].Member)
+	} else {
+		attempts.TakeOver(tx, repair, waiting, x.Id)
+	}
+	life.CloseIfDone(tx, repair)
 }
 
 // waitingRepair returns the repair that will run x again and has no slots yet, or nil. It looks

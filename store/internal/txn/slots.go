@@ -200,12 +200,22 @@ func withoutLists(job *orrery.Job, parents []*orrerypb.Parent) (short []*orreryp
 func addLargeFields(t *kv.Tx, x *orrerypb.ExecutionRecord) {
 	if large := records.Load[orrerypb.ExecutionRecord](t, records.LargeFields.Key(x.Id)); large != nil {
 		x.Members = large.Members
-		x.Carried = large.Carried
+		x.Carried = withLateResults(large.Carried, x.Carried)
 		x.Others = large.Others
 		if large.Parents != nil {
 			x.Parents = large.Parents
 		}
 	}
+}
+
+// withLateResults adds to the carried results of a fan-out those that it has got since its start, which are in the
+// execution's own record. It may modify carried.
+func withLateResults(carried, late map[string]*orrerypb.Values) map[string]*orrerypb.Values {
+	if carried == nil {
+		return late
+	}
+	maps.Copy(carried, late)
+	return carried
 }
 
 // SlotCount has the properties of a slot that determine which counters of a Progress include the slot. The zero value
