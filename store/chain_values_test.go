@@ -109,6 +109,33 @@ func TestNoDefaultStandsInForAResultThatTheRecordHadNoRoomFor(t *testing.T) {
 	}
 }
 
+func TestNoDefaultStandsInForAResultAmongVeryManyNames(t *testing.T) {
+	const items = 100
+	last := strings.Repeat("z", 64)
+	for _, size := range []int{1, 1000} { // the record has room for all of the short values, but not of the long ones
+		s := turnsScript(t, fmt.Sprint("put a shards=", items), "put b needs=a params="+last+":0",
+			"put c needs=a params=other:0", "run a")
+		for i := range items {
+			results := map[string]string{}
+			for n := range 10 {
+				results[fmt.Sprintf("n%062d%d", i, n)] = strings.Repeat("x", size)
+			}
+			if i == items-1 {
+				results[last] = "7"
+			}
+			s.workSlot(1, i, 1, &orrerypb.Result{Succeeded: true, Results: results})
+		}
+		s.do(t, "chain 1 b", "chain 1 c")
+		for id, want := range map[uint64]string{2: "lacks some items", 3: "other=0 by default"} {
+			x := s.wholeExecution(id)
+			def, _ := s.state.InForce(x.JobName)
+			if got := fmt.Sprint(ValuesOf(&def.Job, x)); !strings.Contains(got, want) {
+				t.Errorf("with values of %d bytes, %s has %s, want %s", size, x.JobName, got, want)
+			}
+		}
+	}
+}
+
 func TestAJobOfAnEarlierReleaseStillGetsStderrAsOutput(t *testing.T) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()

@@ -222,4 +222,5 @@ const (
 	CalendarSpans   // the edit of a calendar ends a span of fired due times
 	KeptPromises    // a job that is enabled again before its finish_by keeps the promise that it had
 	BootFailures    // the failure of a run for a boot stays undone until the job succeeds on that member
+	TakenNames      // the name of a partial result is kept if a dependent job has a parameter of that name
 )

@@ -149,7 +149,7 @@ func newEnd(tx *txn.Tx, x *txn.Execution, handed HandedOutput) *orrerypb.Parent 
 		}
 	}
 	if tx.Has(feature.CurrentValues) {
-		makeExact(p, x.ExecutionRecord, handed.stdout)
+		makeExact(tx, p, x.ExecutionRecord, handed.stdout)
 	}
 	p.MayShorten = tx.Has(feature.ShortOutput)
 	p.CancelledLate = tx.Has(feature.LateCancel) &&
@@ -159,9 +159,9 @@ func newEnd(tx *txn.Tx, x *txn.Execution, handed HandedOutput) *orrerypb.Parent 
 
 // makeExact marks in the end p which results of x are incomplete, and whether its stdout is. A child whose parameter
 // takes an incomplete value then fails, instead of running with a part of the value.
-func makeExact(p *orrerypb.Parent, x *orrerypb.ExecutionRecord, stdout handedStdout) {
+func makeExact(tx *txn.Tx, p *orrerypb.Parent, x *orrerypb.ExecutionRecord, stdout handedStdout) {
 	p.Exact = true
-	p.Partial = partialResults(x, p.Results, p.LeftOut)
+	p.Partial = partialResults(tx, x, p.Results, p.LeftOut)
 	p.Several = stdout.several
 	p.Cut = !stdout.whole
 	p.Stdout = nil

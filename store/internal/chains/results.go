@@ -12,6 +12,7 @@ import (
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 	"github.com/orrery-scheduler/orrery/store/internal/values"
@@ -119,7 +120,8 @@ func SealedResults(x *orrerypb.ExecutionRecord, leftOut []string) map[string][]b
 // noteCutResults adds the names of results to x.Partial, after [trimSlot] has dropped their values for lack of room.
 func noteCutResults(tx *txn.Tx, x *txn.Execution, results map[string]string) {
 	if tx.Has(feature.CurrentValues) {
-		names := newNameSet(x.Partial)
+		names := newNameSet(tx, x.ExecutionRecord)
+		names.add(slices.Values(x.Partial))
 		names.add(maps.Keys(results))
 		x.Partial = names.sorted()
 	}
@@ -127,9 +129,9 @@ func noteCutResults(tx *txn.Tx, x *txn.Execution, results map[string]string) {
 
 // MarkPartial records in x, a repair that is marked as done, which of the results that it takes over from old are
 // partial. given are the results that the user has supplied: each replaces the old result of its name, and is complete.
-func MarkPartial(x *txn.Execution, old *orrerypb.ExecutionRecord, given map[string]string) {
+func MarkPartial(tx *txn.Tx, x *txn.Execution, old *orrerypb.ExecutionRecord, given map[string]string) {
 	results, leftOut := values.ResultsOf(old)
-	x.Partial = slices.DeleteFunc(partialResults(old, results, leftOut), func(name string) bool {
+	x.Partial = slices.DeleteFunc(partialResults(tx, old, results, leftOut), func(name string) bool {
 		_, replaced := given[name]
 		return replaced
 	})
@@ -140,14 +142,14 @@ func MarkPartial(x *txn.Execution, old *orrerypb.ExecutionRecord, given map[stri
 
 // partialResults returns the sorted names of the results of the closed execution x that may lack an item or a member.
 // results and leftOut are what [values.ResultsOf] returns for x.
-func partialResults(x *orrerypb.ExecutionRecord, results map[string]string, leftOut []string) []string {
+func partialResults(tx *txn.Tx, x *orrerypb.ExecutionRecord, results map[string]string, leftOut []string) []string {
 	if x.Marked {
 		return slices.Clone(x.Partial)
 	}
 	if len(leftOut) == 0 {
 		return nil
 	}
-	names, byKey := newNameSet(nil), values.ResultsByKey(x)
+	names, byKey := newNameSet(tx, x), values.ResultsByKey(x)
 	names.add(maps.Keys(results))
 	names.add(slices.Values(x.Partial))
 	for _, key := range leftOut {
@@ -166,14 +168,26 @@ const maxPartialBytes = 16 * orrery.MaxItems
 
 // nameSet is a set of result names whose total length is at most maxPartialBytes. If a name does not fit, the set gets
 // the placeholder [jobs.UnknownResults] instead.
+//
+// The placeholder fails only parameters with from, because any other may simply be meant to have its default. So the
+// names that such parameters take are kept beyond the limit.
 type nameSet struct {
 	names map[string]bool
-	size  int // the total length of the names, in bytes
+	size  int             // the total length of the names, in bytes
+	taken map[string]bool // the names of the dependent jobs' parameters that have no from
 }
 
-func newNameSet(names []string) *nameSet {
-	s := &nameSet{names: map[string]bool{}}
-	s.add(slices.Values(names))
+// newNameSet returns an empty set for the results of x.
+func newNameSet(tx *txn.Tx, x *orrerypb.ExecutionRecord) *nameSet {
+	s := &nameSet{names: map[string]bool{}, taken: map[string]bool{}}
+	if !tx.Has(feature.TakenNames) {
+		return s
+	}
+	for _, uid := range load.ChildIDs(tx.KV, tx.Job(x.Uid).Name) {
+		for name, param := range tx.Job(uid).Def.Job.Params {
+			s.taken[name] = s.taken[name] || param.From == ""
+		}
+	}
 	return s
 }
 
@@ -182,6 +196,8 @@ func (s *nameSet) add(names iter.Seq[string]) {
 	for _, name := range slices.Sorted(names) {
 		switch {
 		case s.names[name]:
+		case s.taken[name]:
+			s.names[name] = true
 		case s.size+len(name) > maxPartialBytes:
 			s.names[jobs.UnknownResults] = true
 		default:

@@ -30,7 +30,7 @@ func markDone(tx *txn.Tx, x, old *txn.Execution, command *orrerypb.Repair) {
 	x.Results, x.SealedResults = MarkedResults(old.ExecutionRecord, command)
 	if tx.Has(feature.CurrentValues) {
 		x.Outputs = nil
-		chains.MarkPartial(x, old.ExecutionRecord, command.Results)
+		chains.MarkPartial(tx, x, old.ExecutionRecord, command.Results)
 	}
 	if tx.Has(feature.ItemRows) {
 		// The repair runs nowhere, so a dependent job with member_of goes to the member on which old ran.
