@@ -3,8 +3,12 @@ package store
 import (
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/defs"
 )
 
 // A state paused under version 2 is raised with both pauses, linked: a client that knows only one
@@ -41,5 +45,23 @@ func TestThePauseOfVersion2IsTakenOver(t *testing.T) {
 				t.Errorf("a write got %q", got)
 			}
 		})
+	}
+}
+
+func TestASkipMovesWithItsJobToAnotherScope(t *testing.T) {
+	s := shopAndData(t, "put a scope=shop")
+	want := map[string]string{"skip-a": "data", "disable-a": "data", "freeze": "shop"}
+	for name := range want {
+		p := orrery.Pause{
+			Name: name, Jobs: []string{"a"}, Scope: "shop", Missed: orrery.MissedSkip,
+			From: epoch.Add(time.Hour), Until: epoch.Add(2 * time.Hour),
+		}
+		begins(t, s.send(nil, writeNamed(options{}, wire.FromPause(p), &orrerypb.WriteNamed{})), "done")
+	}
+	s.do(t, "put a scope=data")
+	for name, scope := range want {
+		if got := defs.Current(s.state.data.Catalog, defs.RefOf(wire.KindPause, name)).Named.Pause.Scope; got != scope {
+			t.Errorf("the pause %s is in the scope %s, want %s", name, got, scope)
+		}
 	}
 }

@@ -223,4 +223,5 @@ const (
 	KeptPromises    // a job that is enabled again before its finish_by keeps the promise that it had
 	BootFailures    // the failure of a run for a boot stays undone until the job succeeds on that member
 	TakenNames      // the name of a partial result is kept if a dependent job has a parameter of that name
+	MovedPauses     // the pauses of `orrery job skip` and `job disable --until` move with their job to another scope
 )

@@ -32,6 +32,11 @@ func IsSkip(p *Pause) bool {
 	return p.Missed == MissedSkip && !p.Until.IsZero() && IsWrittenFor(p, "skip")
 }
 
+// IsDisable is like [IsSkip], for the pause that `orrery job disable --until` creates.
+func IsDisable(p *Pause) bool {
+	return p.Missed == MissedSkip && !p.Until.IsZero() && IsWrittenFor(p, "disable")
+}
+
 // LastSkipped returns the last due time covered by p, a pause that `orrery job skip` has created.
 func LastSkipped(p *Pause) time.Time { return p.Until.Add(-SkipLength) }
 

@@ -106,6 +106,7 @@ func applyPut(tx *txn.Tx, command *orrerypb.PutJob) *txn.Job {
 	// Past due times belong to the old version, so they are decided while that version is still current.
 	starts.Settle(tx, j, command.Settle)
 	catalog.MoveSkip(tx, command.Skip)
+	moveOwnPauses(tx, j, facts.ScopeOfJob(command.Job))
 	auditWeakenedApproval(tx, j, command.Job)
 	tx.NoteMove("", j.Scope, facts.ScopeOfJob(command.Job))
 	addVersion(tx, j, &orrerypb.JobRecord{

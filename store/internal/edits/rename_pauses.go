@@ -138,7 +138,7 @@ func renameInPause(tx *txn.Tx, current *orrerypb.NamedRecord, j *txn.Job, to str
 		Version: written.Version,
 		Scope:   named.Pause.Scope,
 	})
-	renameInHolds(tx, current.Named.Name, named)
+	updateHold(tx, current.Named.Name, named)
 	renameInWaivers(tx, j, current.Named.Name, name)
 	return name
 }
@@ -168,15 +168,18 @@ func pauseNameAfterRename(tx *txn.Tx, named *orrerypb.Named, from, to string) st
 	return named.Name
 }
 
-// renameInHolds updates a pause's name and jobs in the record of the pauses in force. The leader would correct the
+// updateHold updates a pause's name, jobs and scope in the record of the pauses in force. The leader would correct the
 // record with a later command, but until then the executions that the pause holds could start.
-func renameInHolds(tx *txn.Tx, former string, named *orrerypb.Named) {
+func updateHold(tx *txn.Tx, former string, named *orrerypb.Named) {
 	holds := records.Load[orrerypb.Holds](tx.KV, records.InForce.Key())
 	i := slices.IndexFunc(holds.GetHolds(), func(h *orrerypb.Hold) bool { return h.Pause == former })
 	if i < 0 {
 		return
 	}
 	holds.Holds[i].Pause, holds.Holds[i].Jobs = named.Name, named.Pause.Jobs
+	if tx.Has(feature.MovedPauses) {
+		holds.Holds[i].Scope = named.Pause.Scope
+	}
 	slices.SortFunc(holds.Holds, func(a, b *orrerypb.Hold) int { return strings.Compare(a.Pause, b.Pause) })
 	tx.KV.Put(records.InForce.Key(), records.Encode(holds))
 }
