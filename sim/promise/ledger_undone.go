@@ -190,7 +190,7 @@ func (r *reader) mayRetryOtherWork(x *execution) bool {
 func (b *backlog) forgetUncertain(x *execution, byHand bool) {
 	b.remove(func(u *undone) bool {
 		isReplaced := isFailure(x.outcome) && x.task == u.task && x.owed == u.owed && x.formerEnds == nil &&
-			x.version == u.x.version && x.version.def.Each.From == ""
+			x.version != nil && x.version == u.x.version && x.version.def.Each.From == ""
 		isUncertain := u.mayEndByInput(x, byHand) && !isReplaced
 		b.partial = b.partial || isUncertain
 		if isUncertain && u.x.owed {
