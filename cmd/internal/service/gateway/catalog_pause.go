@@ -49,13 +49,13 @@ func (k Catalog) window(p *orrery.PausePlan, w orrery.PauseWindow) api.Window {
 // causeOf returns why Orrery wrote a pause of one job, or "" if a person defined it. Such a pause is named after its
 // cause and its job. One that was edited into something else counts as a person's.
 func (k Catalog) causeOf(p orrery.Pause) string {
-	record, skips := k.Record(api.KindPause, p.Name), p.Missed == orrery.MissedSkip && !p.Until.IsZero()
+	record := k.Record(api.KindPause, p.Name)
 	switch {
 	case pause.IsWrittenFor(&p, "failing") && record != nil && record.GetAuthor().GetWho() == "" && p.Until.IsZero():
 		return api.PauseByFailures
 	case pause.IsSkip(&p):
 		return api.PauseBySkip
-	case pause.IsWrittenFor(&p, "disable") && skips:
+	case pause.IsDisable(&p):
 		return api.PauseByDisable
 	}
 	return ""
