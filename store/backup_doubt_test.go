@@ -133,6 +133,10 @@ var storiesSinceABackup = map[string]struct {
 		before: "put export; put load needs=export; run export; assign 1 on=m1",
 		since:  "done 1 ok; chain 1 load; work # ok",
 	},
+	"a lost execution whose success came late": {
+		before: "put export; run export; assign 1 on=m1; lost 1",
+		since:  "done 1 ok",
+	},
 	"an execution whose end is unknown": {
 		before: "put export; put sweep needs=export:always; run export; assign 1 on=m1",
 		undone: []string{"export in_doubt"},

@@ -29,6 +29,9 @@ func ReadEvidence(
 	if len(open) > 0 {
 		executions.MinID = open[0]
 	}
+	// An older execution has ended again if a member has come back with an attempt that was lost.
+	taken := time.Unix(0, snapshot.GetLastAtNs())
+	lateResults := Query{Before: executions.MinID, writtenSince: taken, Limit: 1, Match: collect}
 	hidesEvidence := func(g *orrerypb.ArchiveGap) bool {
 		return !slices.Contains([]gap.Cause{gap.Before, gap.AuditBefore, gap.NoHistory}, gap.Cause(g.Cause))
 	}
@@ -36,9 +39,9 @@ func ReadEvidence(
 	audit := Query{Audit: true, MinID: snapshot.GetLastAudit() + 1, Limit: 1, Match: collect}
 	accepted := Query{Audit: true, accepted: true, MinID: snapshot.GetArchive().GetLastRow() + 1, Limit: 1, Match: collect}
 	// Revocations come first: there may be no time for all runs. Accepted work comes last, as most of it has ended.
-	for _, q := range []Query{audit, executions, accepted} {
+	for _, q := range []Query{audit, executions, lateResults, accepted} {
 		q.MatchGap = hidesEvidence
-		q.GapsSince = time.Unix(0, snapshot.GetLastAtNs())
+		q.GapsSince = taken
 		for more := true; more && missing.Away == nil; more = q.Before != 0 {
 			page := reader.Finish(ctx, NewSearch(q), 0)
 			missing.add(page)

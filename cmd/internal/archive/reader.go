@@ -92,8 +92,8 @@ func (r *Reader) search(ctx context.Context, s *Search, o *overview) error {
 	}
 	p := &pass{catalog: r.catalog, overview: o, search: s, slow: o.slow}
 	for folder, d := range o.entries {
-		if has := s.q.spanIn(d.summary); s.q.overlaps(has) {
-			p.todo = append(p.todo, source{name: folder, maxID: has.MaxID})
+		if s.q.needs(folder, d.summary) {
+			p.todo = append(p.todo, source{name: folder, maxID: s.q.spanIn(d.summary).MaxID})
 		}
 	}
 	err := p.run(ctx)
@@ -170,8 +170,8 @@ func (p *pass) readDay(ctx context.Context, folder string) error {
 	for name, f := range d.files {
 		found.Executions.add(f.Executions)
 		found.Audit.add(f.Audit)
-		if has := q.spanIn(f.summary); q.overlaps(has) && len(f.blocksOf(hashes)) > 0 {
-			p.todo = append(p.todo, source{folder + name, has.MaxID, &f})
+		if q.needs(folder+name, f.summary) && len(f.blocksOf(hashes)) > 0 {
+			p.todo = append(p.todo, source{folder + name, q.spanIn(f.summary).MaxID, &f})
 		}
 	}
 	if len(d.unread) == 0 && !found.covers(whole) { // the index of missing files has gone since the overview

@@ -35,6 +35,8 @@ type Query struct {
 
 	GapsSince time.Time // leave out the gaps and holes that end before this, although their time is searched
 
+	writtenSince time.Time // leave out the days and files whose rows are all from before this; zero: none
+
 	// Until is when to end with a cursor, as soon as there is progress; zero: never.
 	Until time.Time
 }
@@ -131,6 +133,12 @@ func (q *Query) isAbout(row *orrerypb.ArchiveRow) bool {
 func (q *Query) overlaps(s span) bool {
 	return s.MaxID != 0 && s.MinID < q.Before && s.MaxID >= q.MinID &&
 		(q.From.IsZero() || !wire.Time(s.ToNs).Before(q.From)) && (q.To.IsZero() || wire.Time(s.FromNs).Before(q.To))
+}
+
+// needs reports whether the query must read a day or a file, which has that name and summary.
+func (q *Query) needs(name string, s summary) bool {
+	sealed, _ := sealOf(name)
+	return q.overlaps(q.spanIn(s)) && !sealed.Before(q.writtenSince)
 }
 
 // AddKept adds the state's rows for the page, before any others. They count instead of the archive's, except for an
