@@ -246,6 +246,19 @@ func TestTheBookingsOfAChangedJobAreHeld(t *testing.T) {
 	}
 }
 
+func TestTheBookingsOfAJobThatThisClusterHasDeletedAreHeld(t *testing.T) {
+	s := scripted(t, "put fee", "book fee old at=100h", "book fee again at=100h", "put kept", "book kept k at=100h")
+	r := backUp(t, s)
+	onLatest(t, s, "at 1s", "delete fee by=ann")
+	got, plan := r.into("OLD", s)
+	wantLines(t, linesWith(plan, "booking"), "run booking kept k still_waits", "hold booking fee again,old changed")
+	wantLines(t, undoneWork(got), "fee again in_doubt", "fee old in_doubt")
+
+	onLatest(t, s, "put fee", "book fee again at=100h")
+	got, _ = r.into("OLD", s)
+	wantLines(t, bookingsOf(got, "fee"), "again waits", "old held")
+}
+
 func TestAFailureOfTheBackupIsInDoubtWithoutAWitness(t *testing.T) {
 	s := scripted(t, "set-archive file:///a", "put invoice params=c:all", "run invoice p=c:acme", "work 1 fail")
 	r := backUp(t, s)

@@ -101,25 +101,28 @@ func (r *restorer) settleBookings(tx *txn.Tx) {
 
 // settleBooking settles a waiting booking that no witness has seen run. A booking that was cancelled since the backup
 // is withdrawn, and a booking that cannot have run keeps waiting. Any other booking is in doubt, and is held if the
-// restore holds such work. So is a booking whose job was changed since.
+// restore holds such work. So is a booking whose job was changed or deleted since.
 func (r *restorer) settleBooking(tx *txn.Tx, j *txn.Job, key string) {
 	b, fate := load.Booking(tx.KV, j.Uid, key), r.notes.fates[bookingID{j.Uid, key}]
 	if !bookings.IsWaiting(b) {
 		return
 	}
-	wasAwaiting := b.PredatesRestore && r.witnesses.sawAll
+	// The cluster has deleted the booking with its job, and no longer knows what had become of it.
+	wasDeleted := r.witnesses.ownBackup && fate != stillWaits && !r.witnesses.replaced.hasJob(tx.KV, j.JobState)
+	isWitnessed := r.witnesses.sawAll && !wasDeleted
+	wasAwaiting := b.PredatesRestore && isWitnessed
 	if b.PredatesRestore { // it was only held for an archive, and is settled afresh
 		b.Held = false
 		b.PredatesRestore = false
 	}
-	b.AwaitsArchive = b.AwaitsArchive && b.Held && r.witnesses.sawAll // or else it may have been released since
+	b.AwaitsArchive = b.AwaitsArchive && b.Held && isWitnessed // or else it may have been released since
 	linkToDoubt(tx, j, key, b)
 	isDue := b.AtNs <= r.as.Floor.UnixNano()
 	reason := map[bookingFate]restore.Reason{rebooked: restore.Rebooked, retried: restore.Retried}[fate]
 	if fate != cancelled && !canDecrypt(r.as.With, b.Values) {
 		r.report.addBooking(restore.Unreadable, j.Name, key, "")
 	}
-	isOutdated := r.isOutdated(tx, j) && !isDue && r.holdsDoubtful(tx)
+	isOutdated := (wasDeleted || r.isOutdated(tx, j)) && !isDue && r.holdsDoubtful(tx)
 	if isOutdated {
 		reason = restore.Changed
 	}
