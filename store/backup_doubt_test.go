@@ -314,6 +314,27 @@ func TestALateArchiveUndoesNoDecisionOfAPerson(t *testing.T) {
 	}
 }
 
+func TestACallStaysInDoubtIfALateArchiveRevokesItsKey(t *testing.T) {
+	s := scripted(t, "set-archive file:///a")
+	for _, name := range []string{"leaked", "renewed", "safe"} {
+		s.do(t, "set-secret "+name, fmt.Sprintf("put %s call=%[1]s secrets=%[1]s", name))
+	}
+	s.do(t, "book leaked call:early source=call at=100h")
+	r := backUp(t, s)
+	s.do(t, "at 1s", "set-secret leaked value=new by=root!", "set-secret renewed value=new by=root!")
+	r.readArchive(s)
+	known := r.leaveUnread()
+	got, _ := r.into("NEW", scripted(t))
+	got.do(t, "book leaked call:1 source=call", "book leaked request by=ann", "book safe call:1 source=call",
+		"book renewed call:1 source=call", "at 2h", "set-secret renewed value=newer by=root!",
+		"at 3h", "book renewed call:2 source=call")
+	got.learn(t, known)
+	wantLines(t, bookingsOf(got, "leaked"), "call:1 held", "call:early waits", "request waits")
+	wantLines(t, bookingsOf(got, "renewed"), "call:1 held", "call:2 waits")
+	wantLines(t, bookingsOf(got, "safe"), "call:1 waits")
+	wantLines(t, undoneWork(got), "leaked call:1 in_doubt", "renewed call:1 in_doubt")
+}
+
 func TestAKeyWaitsForAnUnreadArchive(t *testing.T) {
 	s := scripted(t, "set-archive file:///a", "put charge")
 	r := backUp(t, s)

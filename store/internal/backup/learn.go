@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/restore"
@@ -99,6 +100,7 @@ func learn(tx *txn.Tx, command *orrerypb.Learn) *orrerypb.Answer {
 	tx.Restoring = true
 	if restored.Unread.Revokes {
 		r.revokeLate(tx, restored.Unread.Caller)
+		doubtRevokedCalls(tx, command.Rows)
 	}
 	r.settleLate(tx)
 	settleNotifications(tx, r.witnesses, lastNotification)
@@ -228,4 +230,33 @@ func (r *restorer) revokeLate(tx *txn.Tx, caller *orrerypb.Author) {
 		}
 	}
 	r.witnesses.replaced = Work{}
+}
+
+// doubtRevokedCalls keeps the calls in doubt that wait for the archive, if its rows show that they may have been made
+// with a revoked key. A key that was set since the restore vouches for the calls after that.
+func doubtRevokedCalls(tx *txn.Tx, rows []*orrerypb.ArchiveRow) {
+	revoked := map[string]bool{}
+	for _, row := range rows {
+		if entry := row.GetAudit(); entry.GetAction() == action.SetSecret || entry.GetAction() == action.RemoveSecret {
+			revoked[entry.About] = true
+		}
+	}
+	if len(revoked) == 0 {
+		return
+	}
+	for _, held := range load.Records(tx.KV, records.HeldBookings.Prefix) {
+		uid, _, key := records.HeldBookings.Split(held.Key)
+		j, b := tx.Job(uid), load.Booking(tx.KV, uid, key)
+		if j.Deleted || b.Source != orrery.TriggerCall || !b.AwaitsArchive || b.PredatesRestore {
+			continue
+		}
+		mayHaveUsed := func(name string) bool {
+			setNs := secrets.Load(tx.KV, name).GetSetNs()
+			return revoked[name] && (setNs <= tx.Meta.Restored.Unread.SinceNs || b.AtNs <= setNs)
+		}
+		if slices.ContainsFunc(j.Def.Job.CallSecrets(), mayHaveUsed) {
+			b.AwaitsArchive = false
+			bookings.Set(tx, j, key, b)
+		}
+	}
 }
