@@ -2,6 +2,8 @@ package archive
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -51,6 +53,29 @@ func ReadEvidence(
 	return evidence, missing
 }
 
+// CheckWhole returns an error if an archive is known to lack rows that [ReadEvidence] needs, as it does while somebody
+// copies it back. missing is the page of that function. lastFile is a file that was written there, or "".
+func CheckWhole(ctx context.Context, b Bucket, missing Page, lastFile string) error {
+	switch {
+	case len(missing.Unreadable) > 0:
+		return errors.New(missing.Unreadable[0])
+	case !missing.Expired.IsZero():
+		return fmt.Errorf("it has no files for the history up to %s", missing.Expired.Add(-1).Format(time.RFC3339))
+	}
+	latest, err := LastFile(ctx, b)
+	_, has := sealOf(latest)
+	_, needs := sealOf(lastFile)
+	switch {
+	case err != nil:
+		return err
+	case latest == "":
+		return errors.New("it has no files of rows")
+	case has < needs:
+		return fmt.Errorf("it lacks %s, and any later file", lastFile)
+	}
+	return nil
+}
+
 // WriterAt returns the id of the cluster that wrote to an archive at a time, by its latest snapshot up to then, or else
 // its first. It is "" if that is not known.
 func WriterAt(ctx context.Context, b Bucket, at time.Time) string {
@@ -79,6 +104,9 @@ func (p *Page) add(other Page) {
 		if !slices.Contains(p.Unreadable, clause) {
 			p.Unreadable = append(p.Unreadable, clause)
 		}
+	}
+	if other.Expired.After(p.Expired) {
+		p.Expired = other.Expired
 	}
 	p.Others = max(p.Others, other.Others)
 	for _, g := range other.Gaps {
