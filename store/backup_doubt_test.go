@@ -314,6 +314,39 @@ func TestALateArchiveUndoesNoDecisionOfAPerson(t *testing.T) {
 	}
 }
 
+func TestALateArchiveCorrectsTheJobsAfterWorkThatIsMarkedAsDone(t *testing.T) {
+	const bank, mail = "; work # ok; chain # bank; work # ", "; chain # mail; work # ok"
+	for name, c := range map[string]struct {
+		before, since string
+		undone        []string
+	}{
+		"all have succeeded":    {payroll, monday + bank + "ok" + mail, nil},
+		"the last is not known": {payroll, monday + bank + "ok", []string{"mail 1 in_doubt"}},
+		"the second has failed": {payroll, monday + bank + "fail", []string{"bank 1 in_doubt"}},
+		"that was repaired":     {payroll, monday + bank + "fail; retry #; work # ok" + mail, nil},
+		"the first has failed":  {payroll, monday + "; work # fail", []string{"bank 1 in_doubt"}},
+		"the first was booked":  {"put payroll; book payroll k at=2h", "at 2h; start payroll" + bank + "ok" + mail, nil},
+		"the first had started": {"put payroll; run payroll", "at 2h" + bank + "ok" + mail, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := scripted(t, "set-archive file:///a")
+			onLatest(t, s, strings.Split(c.before+"; put bank needs=payroll; put mail needs=bank", "; ")...)
+			r := backUp(t, s)
+			onLatest(t, s, strings.Split(c.since, "; ")...)
+			r.at = 30 * time.Hour
+			r.readArchive(s)
+			known := r.leaveUnread()
+			got, _ := r.into("NEW", scripted(t))
+			onLatest(t, got, fmt.Sprint("mark-done ", firstClosed(got, "payroll").Id), "chain # bank")
+			got.learn(t, known)
+			wantLines(t, undoneWork(got), c.undone...)
+			if rows := got.state.Outbox(10); len(rows) > 0 {
+				t.Errorf("%v are about to run", rows)
+			}
+		})
+	}
+}
+
 func TestACallStaysInDoubtIfALateArchiveRevokesItsKey(t *testing.T) {
 	s := scripted(t, "set-archive file:///a")
 	for _, name := range []string{"leaked", "renewed", "safe"} {

@@ -28,24 +28,31 @@ import (
 // which jobs have run.
 func (r *restorer) replayChains(tx *txn.Tx) {
 	for _, ends := range restore.ChainsIn(r.witnesses.evidence) {
-		if r.withdrawGuess(tx, ends[0]) && r.matters(tx, ends) {
+		first := ends[0]
+		switch guess := r.guessFor(tx, first); {
+		case guess == nil, first.Id != first.Root:
+		case isSettled(guess):
+			r.replayAfterGuess(tx, guess, ends)
+			continue
+		case restore.IsInDoubt(first), guess.Outcome != uint32(orrery.OutcomeSkipped):
+			continue
+		default:
+			withdraw(tx, guess)
+		}
+		if r.matters(tx, ends) {
 			r.replayChain(tx, ends)
 		}
 	}
 }
 
-// withdrawGuess removes the guess that stands for the first execution of a chain, if there is one. It reports false if a
-// person has settled that guess, so that the chain must be left out.
-func (r *restorer) withdrawGuess(tx *txn.Tx, first *orrerypb.ExecutionRecord) bool {
-	guess := r.guessFor(tx, first)
-	switch {
-	case guess == nil, first.Id != first.Root:
-		return true
-	case isSettled(guess), restore.IsInDoubt(first), guess.Outcome != uint32(orrery.OutcomeSkipped):
-		return false
+// replayAfterGuess replays the later jobs of a chain into the chain of the guess that stands for its first execution. A
+// person has settled that guess, which stays. Marking it as done has put the jobs after it in doubt.
+func (r *restorer) replayAfterGuess(tx *txn.Tx, guess *txn.Execution, ends []*orrerypb.ExecutionRecord) {
+	for _, seen := range ends {
+		if seen.Uid != guess.Uid && hasRun(seen) {
+			r.replayEnd(tx, withRoot(seen, guess.Root))
+		}
 	}
-	withdraw(tx, guess)
-	return true
 }
 
 // matters reports whether a chain is replayed. That is so if it is unfinished, or if its successes end undone work or a

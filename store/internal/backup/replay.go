@@ -66,14 +66,18 @@ func (r *restorer) replayEnd(tx *txn.Tx, seen *orrerypb.ExecutionRecord) bool {
 		r.replayDoubt(tx, x, seen)
 		return true
 	}
-	hasRun := facts.HasSlots(seen) || seen.Marked || seen.Progress.GetSettled() > 0
-	reason := pick.If(hasRun, restore.HasRun, restore.Cancelled)
+	reason := pick.If(hasRun(seen), restore.HasRun, restore.Cancelled)
 	r.report.addExecution(restore.Skip, seen, reason)
 	if key, b := bookings.OfRun(tx, x); b != nil {
 		r.notes.addEnded(x.Uid, key, reason)
 	}
 	closeAsSeen(tx, x, seen)
 	return true
+}
+
+// hasRun reports whether an execution has started, or some of its work was settled without that.
+func hasRun(seen *orrerypb.ExecutionRecord) bool {
+	return facts.HasSlots(seen) || seen.Marked || seen.Progress.GetSettled() > 0
 }
 
 // replayDoubt closes x, whose work was accepted or was in doubt after an earlier restore, as being in doubt.
