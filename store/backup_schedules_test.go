@@ -3,6 +3,7 @@ package store
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -88,6 +89,24 @@ func TestASkipFollowsARestoredSchedule(t *testing.T) {
 	got := wire.ToPause(defs.Current(restored.state.data.Catalog, defs.RefOf(wire.KindPause, skip.Name)).Named)
 	if !got.From.Equal(payday[6]) {
 		t.Errorf("it skips %v, want %v", got.From, payday[6])
+	}
+}
+
+func TestRunMissedRepeatsNoDueTimeThatHasLeftTheHistory(t *testing.T) {
+	const twoRuns = "at 1h; fire poll fires=1h next=2h; work # ok; at 2h; fire poll fires=2h next=3h; work # ok; clear poll"
+	for name, since := range map[string]string{
+		"cleared":                    twoRuns,
+		"and the next has not begun": twoRuns + "; at 3h; fire poll fires=3h next=4h",
+	} {
+		s := scripted(t, "put poll schedule=@hourly next=1h")
+		r := backUp(t, s)
+		onLatest(t, s, strings.Split(since, "; ")...)
+		r.at = 210 * time.Minute
+		r.runMissed = true
+		got, _ := r.into("OLD", s)
+		if _, j := got.state.InForce("poll"); j.NextNs != ns(3*time.Hour) {
+			t.Errorf("%s: it catches up from %v", name, wire.Time(j.NextNs))
+		}
 	}
 }
 

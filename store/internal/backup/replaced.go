@@ -113,8 +113,8 @@ func progressOf(x *orrerypb.ExecutionRecord, slots []*orrerypb.SlotRecord) progr
 func WorkOf(s *txn.State) Work {
 	w := Work{meta: s.Meta, catalog: s.Catalog}
 	s.KV.View(func(t *kv.Tx) {
-		w.readExecutions(t)
-		w.readJobs(s, t)
+		unstarted := w.readExecutions(t)
+		w.readJobs(s, t, unstarted)
 		w.readTrees(t)
 		w.boots = load.Records(t, records.Boots.Prefix)
 		w.told = load.Records(t, records.Told.Prefix)
@@ -130,8 +130,10 @@ func WorkOf(s *txn.State) Work {
 	return w
 }
 
-// readExecutions reads all executions, and notes which due times and which jobs of each chain have run.
-func (w *Work) readExecutions(t *kv.Tx) {
+// readExecutions reads all executions, and notes which due times and which jobs of each chain have run. It returns
+// the due times whose executions have not started, by the uid of the job.
+func (w *Work) readExecutions(t *kv.Tx) (unstarted map[uint64][]int64) {
+	unstarted = map[uint64][]int64{}
 	w.executions = map[uint64]progress{}
 	w.lastRun = map[string]int64{}
 	w.chained = map[chainLink]bool{}
@@ -149,12 +151,28 @@ func (w *Work) readExecutions(t *kv.Tx) {
 		w.executions[x.Id] = progressOf(x, slots)
 		if restore.RanDueTime(x) {
 			w.lastRun[x.JobName] = max(w.lastRun[x.JobName], x.DueNs)
+		} else if restore.IsForDueTime(x) {
+			unstarted[x.Uid] = append(unstarted[x.Uid], x.DueNs)
 		}
 		if x.Root != x.Id {
 			w.chained[chainLink{x.Root, x.Uid}] = true
 		}
 		return true
 	})
+	return unstarted
+}
+
+// noteFired counts the due times as run that a job has fired after its latest known run, and whose executions have left
+// the history. It stops at the first due time in unstarted.
+func (w *Work) noteFired(j *orrerypb.JobState, unstarted []int64) {
+	until := w.meta.LastAtNs // later ones ran under a fast clock, and say nothing about those in between
+	for _, due := range unstarted {
+		if due > w.lastRun[j.Name] {
+			until = min(until, due-1)
+		}
+	}
+	ran, _ := fired.Spans(j.Fired).Split(until)
+	w.lastRun[j.Name] = max(w.lastRun[j.Name], ran.Last())
 }
 
 // openRunOf loads the records that belong to an open execution.
@@ -176,7 +194,7 @@ func openRunOf(t *kv.Tx, x *orrerypb.ExecutionRecord) openRun {
 //
 // A backup from before a rename knows a job by its old name, so the due times that have run are also noted under the
 // job's former names. A former name that another job has taken is left out.
-func (w *Work) readJobs(s *txn.State, t *kv.Tx) {
+func (w *Work) readJobs(s *txn.State, t *kv.Tx, unstarted map[uint64][]int64) {
 	w.jobs = map[uint64]*replacedJob{}
 	w.bookedRuns = map[bookingID]uint64{}
 	w.early = map[string]fired.Spans{}
@@ -191,6 +209,7 @@ func (w *Work) readJobs(s *txn.State, t *kv.Tx) {
 		if j.Deleted {
 			return true
 		}
+		w.noteFired(j, unstarted[j.Uid])
 		job.timing = definitionIfNeeded(s, t, j)
 		for _, former := range j.FormerNames {
 			if _, taken := load.UID(t, former.Name); !taken {
