@@ -110,6 +110,24 @@ func TestRunMissedRepeatsNoDueTimeThatHasLeftTheHistory(t *testing.T) {
 	}
 }
 
+func TestThePlanNamesAJobThatIsDueAgainForItsDate(t *testing.T) {
+	s := scripted(t, "set-archive file:///a", "put moved schedule=0_15_*_*_* next=15h", "put idle schedule=0_15_*_*_* next=15h",
+		"put hourly schedule=0_*_*_*_* next=1h", "put same schedule=0_8_*_*_* next=8h")
+	r := backUp(t, s)
+	onLatest(t, s, "put idle schedule=0_9_*_*_* next=9h")
+	for _, job := range []string{"moved", "hourly"} {
+		onLatest(t, s, "put "+job+" schedule=30_7_*_*_* next=450m")
+	}
+	onLatest(t, s, "at 8h", "fire moved fires=450m next=1890m", "work # ok", "fire hourly fires=450m next=1890m", "work # ok",
+		"fire same fires=8h next=32h", "work # ok")
+	r.at = 12 * time.Hour
+	_, plan := r.into("OLD", s)
+	wantLines(t, linesWith(plan, "run job"), "run job moved has_run")
+	r.readArchive(s)
+	_, plan = r.into("NEW", scripted(t))
+	wantLines(t, linesWith(plan, "run job"), "run job moved has_run")
+}
+
 func TestThePlanNamesAJobThatDiffersOnlyInItsRules(t *testing.T) {
 	storedAt := func(version int) *script {
 		s := newScript()

@@ -58,7 +58,7 @@ func (r *restorer) settleDueTimes(tx *txn.Tx, uid uint64) {
 		return
 	}
 	policy := def.Job.MisfirePolicy(tx.State.Config())
-	lastRun := wire.Time(min(r.witnesses.lastDueRun(j), tx.At))
+	lastRun := wire.Time(min(r.witnesses.lastDueRun(j.JobState), tx.At))
 	all := orrery.Settle(times, head, now, orrery.ReasonRestored)
 	ran := orrery.Settle(times, head, lastRun, orrery.ReasonRestored)
 	m := r.report.missedOf(j.Name)
@@ -83,7 +83,7 @@ func (r *restorer) settleDueTimes(tx *txn.Tx, uid uint64) {
 
 // skipDueTimes decides the due times of a span, which begins at the job's head, without running any.
 func (r *restorer) skipDueTimes(tx *txn.Tx, j *txn.Job, times *orrery.Schedule, span orrery.Span) {
-	head, lastRun := span.From, wire.Time(r.witnesses.lastDueRun(j))
+	head, lastRun := span.From, wire.Time(r.witnesses.lastDueRun(j.JobState))
 	skipUpTo := func(last time.Time) {
 		ran := orrery.Settle(times, head, minTime(last, lastRun), orrery.ReasonRestored)
 		starts.Pass(tx, j, wire.FromDecision(ran))
@@ -119,7 +119,7 @@ func (r *restorer) dueTimesInDoubt(
 		case due.DueNs <= decided, isSkippedOnPurpose(pauses, wire.Time(due.DueNs)):
 			return true
 		case !owed.OwesDate(tx, j, due.Date):
-			isLast := due.DueNs == wire.Nanos(span.To) && due.DueNs > r.witnesses.lastDueRun(j)
+			isLast := due.DueNs == wire.Nanos(span.To) && due.DueNs > r.witnesses.lastDueRun(j.JobState)
 			return !isLast || polls(times, span.To)
 		case seen.KnowsDueTime(due):
 			return true

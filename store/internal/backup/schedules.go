@@ -7,12 +7,14 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/cache"
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -55,7 +57,7 @@ func keepMonthRulesOf(tx *txn.Tx, w *witnesses, now time.Time, j *txn.Job) {
 	if j.NextNs == 0 || j.Def.Schedule == nil {
 		return
 	}
-	decided := max(j.LastDecidedNs, w.lastDueRun(j), record.UpdatedNs)
+	decided := max(j.LastDecidedNs, w.lastDueRun(j.JobState), record.UpdatedNs)
 	catalog.SetNextDue(tx, j, wire.Nanos(j.Def.Schedule.Next(wire.Time(decided))))
 	tx.SaveJob(j)
 }
@@ -74,7 +76,7 @@ func jobSinceBackup(tx *txn.Tx, w *witnesses, j *txn.Job) (since orrery.Job, kno
 		}
 		return replaced.Job, true
 	}
-	ran := w.lastDueRun(j)
+	ran := w.lastDueRun(j.JobState)
 	if ran <= j.LastDecidedNs || isDueTime(tx, j.Def.Job, j.Def.Record, wire.Time(ran)) {
 		return since, false
 	}
@@ -92,6 +94,26 @@ func jobSinceBackup(tx *txn.Tx, w *witnesses, j *txn.Job) (since orrery.Job, kno
 func isDueTime(tx *txn.Tx, job orrery.Job, record *orrerypb.JobRecord, at time.Time) bool {
 	times, err := orrery.ParseSchedule(job.ScheduleSpec(tx.State.Config(), wire.Time(record.CreatedNs)))
 	return err == nil && schedule.IsDueTime(times, at)
+}
+
+// reportRepeatedDates adds the jobs to the plan whose next due time is the only one for a date that has run under another
+// schedule. For example, a job was moved from 15:00 to 08:00 after the backup, which is restored at noon.
+func reportRepeatedDates(tx *txn.Tx, w *witnesses, rep *report) {
+	const longestDay = int64(25 * time.Hour)
+	for _, uid := range records.AllIDs(tx.KV, records.Jobs.Prefix) {
+		j := load.Job(tx.KV, uid)
+		next, ran := facts.NextDue(j), w.lastDueRun(j)
+		if next == 0 || ran == 0 || next-ran > longestDay {
+			continue
+		}
+		times, due := tx.State.WithSchedule(tx.KV, uid, j.Version).Schedule, wire.Time(next)
+		if times == nil || !schedule.OnlyDueAhead(times, times.DateOf(wire.Time(ran)), due.Add(-1)).Equal(due) {
+			continue
+		}
+		if !isSkippedOnPurpose(defs.AllJobPauses(tx.State.Catalog).OfJob(j.Name, j.Scope), due) {
+			rep.plan.Add(restore.Change{Effect: restore.Run, Kind: restore.KindJob, Reason: restore.HasRun}, j.Name)
+		}
+	}
 }
 
 // definitionIfNeeded returns the current definition of a job of the replaced state if the job may count working days or

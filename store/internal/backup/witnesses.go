@@ -110,7 +110,7 @@ func OpenIDs(s *txn.State) (ids []uint64) {
 }
 
 // lastDueRun returns the latest due time of a job that a witness has seen run, in Unix nanoseconds, or 0.
-func (w *witnesses) lastDueRun(j *txn.Job) int64 {
+func (w *witnesses) lastDueRun(j *orrerypb.JobState) int64 {
 	last := w.replaced.lastRun[j.Name]
 	if seen := restore.JobsIn(w.evidence)[j.Uid]; seen != nil {
 		last = max(last, seen.LastDue)
@@ -145,7 +145,7 @@ func (w *witnesses) isOvertaken(tx *txn.Tx, x *txn.Execution) bool {
 	bookedRun := w.replaced.bookedRuns[bookingID{x.Uid, facts.BookingKeyOf(x.ExecutionRecord)}]
 	isKnown := w.replaced.executions[x.Id].created == restore.FirstCreatedNs(x.ExecutionRecord)
 	return isKnown || (w.ownBackup && bookedRun >= x.Id) ||
-		(x.DueNs != 0 && x.Booking == "" && x.DueNs <= w.lastDueRun(tx.Job(x.Uid)))
+		(x.DueNs != 0 && x.Booking == "" && x.DueNs <= w.lastDueRun(tx.Job(x.Uid).JobState))
 }
 
 // counterpart returns the job of the backup that corresponds to a job of the replaced state, or nil. In the cluster's
