@@ -85,6 +85,11 @@ func TestARecoveryRepeatsNothingThatIsArchived(t *testing.T) {
 			}
 			r.runToEnd("a")
 			allSucceed(r)
+			for _, job := range []string{"w", "booked"} {
+				if j := decoded[api.Job](r, "GET", "/v1/jobs/"+job); j.Status != "success" {
+					t.Errorf("the latest outcome of %s is %q", job, j.Status)
+				}
+			}
 			r.statusSays("may run again")
 			ids, _ := r.listed("/v1/jobs/w/executions?limit=9&state=succeeded")
 			if status, text := r.ask("POST", "/v1/executions/"+ids[1]+"/retry", fields{}); status != http.StatusConflict {
