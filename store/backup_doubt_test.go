@@ -65,6 +65,7 @@ func (s *script) learn(t *testing.T, known *restore.Evidence) {
 	interrupted := &orrerypb.Learn{RestoredNs: lessons[0].RestoredNs, Rows: lessons[0].Rows}
 	for _, lesson := range slices.Insert(lessons, 0, interrupted) {
 		command := &orrerypb.Command{AtNs: ns(s.now), Body: &orrerypb.Command_Learn{Learn: lesson}}
+		command.Author = &orrerypb.Author{Who: "m1", Admin: true}
 		begins(t, s.propose(&orrerypb.Entry{Term: s.term, Commands: []*orrerypb.Command{command}}), "done")
 	}
 	if err := s.state.CheckInvariants(); err != nil {
@@ -406,6 +407,22 @@ func TestTheBookingsOfABackupWaitForAnUnreadArchive(t *testing.T) {
 	wantLines(t, bookingsOf(got, "dunning"), "d held")
 	wantLines(t, undoneWork(got), "dunning d in_doubt")
 	wantLines(t, got.state.Meta().Restored.Changed, "job dunning", "job new")
+}
+
+func TestARestoreKnowsWhatALateArchiveHasCancelled(t *testing.T) {
+	s := scripted(t, "set-archive file:///a", "put charge", "book charge k at=100h")
+	r := backUp(t, s)
+	onLatest(t, s, "unbook charge k")
+	r.readArchive(s)
+	known := r.leaveUnread()
+	rebuilt, _ := r.into("NEW", scripted(t))
+	onLatest(t, rebuilt, "release-held charge by=ann")
+	second := backUp(t, rebuilt) // from now on, OLD names the rebuilt cluster
+	rebuilt.learn(t, known)
+	second.at = 2 * time.Hour
+	second.with.Unread = restore.NewEvidence(r.meta, nil)
+	got, _ := second.into("OLD", rebuilt)
+	wantLines(t, bookingsOf(got, "charge"))
 }
 
 func TestMoreKeysThanOneCommandReleasesWaitForAnArchive(t *testing.T) {

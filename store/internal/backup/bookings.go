@@ -52,6 +52,8 @@ type bookingNotes struct {
 	ended   []endedBooking            // may list a booking more than once
 	changed map[string]bool           // what was changed since the backup, as in Restored.changed
 	retried []bookingID               // the bookings that wait again because of a retry whose end is unknown
+
+	withdrawn []bookingID // the bookings that were cancelled since the backup, and were not held
 }
 
 // endedBooking is a booking that a witness has seen start, end or be cancelled since the backup.
@@ -106,6 +108,9 @@ func (r *restorer) settleBooking(tx *txn.Tx, j *txn.Job, key string) {
 	b, fate := load.Booking(tx.KV, j.Uid, key), r.notes.fates[bookingID{j.Uid, key}]
 	if !bookings.IsWaiting(b) {
 		return
+	}
+	if fate == cancelled && !b.Held {
+		r.notes.withdrawn = append(r.notes.withdrawn, bookingID{j.Uid, key})
 	}
 	// The cluster has deleted the booking with its job, and no longer knows what had become of it.
 	wasDeleted := r.witnesses.ownBackup && fate != stillWaits && !r.witnesses.replaced.hasJob(tx.KV, j.JobState)

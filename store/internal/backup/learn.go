@@ -106,6 +106,10 @@ func learn(tx *txn.Tx, command *orrerypb.Learn) *orrerypb.Answer {
 	settleNotifications(tx, r.witnesses, lastNotification)
 	tx.Restoring = false
 	tx.Author = author
+	for _, id := range r.notes.withdrawn { // or else a backup that was taken meanwhile would bring them back
+		j := tx.Jobs[id.uid]
+		tx.AuditLog().Add(&orrerypb.AuditRecord{Action: action.CancelBooking, Job: j.Name, Scope: j.Scope, About: id.key})
+	}
 	if command.IsLast && r.releaseAwaiting(tx) {
 		tx.Meta.Restored = proto.CloneOf(tx.Meta.Restored)
 		tx.Meta.Restored.Unread = nil
