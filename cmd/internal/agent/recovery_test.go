@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -22,6 +23,22 @@ func recoverAlone(t *testing.T, cfg config.Config) *running {
 	r := start(t, cfg)
 	r.becomesReady()
 	return r
+}
+
+// returnInParts lets an unread archive return, at first without its files of rows.
+func returnInParts(r *running, bucket *archivetest.Server) {
+	files := slices.DeleteFunc(bucket.Names(), func(name string) bool { return !strings.HasSuffix(name, ".jsonl.gz") })
+	for _, name := range files {
+		bucket.Forbid(name)
+	}
+	bucket.Resume()
+	r.ask("POST", "/v1/jobs/w/bookings:release?key=unknown", fields{}) // the server tries the archive first
+	if _, text := r.ask("GET", "/v1/audit?archive=false", nil); strings.Contains(text, "read_archive") {
+		r.t.Fatal("the archive counts as read without its rows")
+	}
+	for _, name := range files {
+		bucket.Allow(name)
+	}
 }
 
 func TestARecoveryRepeatsNothingThatIsArchived(t *testing.T) {
@@ -77,7 +94,9 @@ func TestARecoveryRepeatsNothingThatIsArchived(t *testing.T) {
 			if want := map[bool]string{false: "succeeded", true: "held"}[isAway]; b.State != want {
 				t.Fatalf("the booking is %+v, want %s", b, want)
 			}
-			bucket.Resume()
+			if isAway {
+				returnInParts(r, bucket)
+			}
 			for _, path := range []string{"/v1/jobs/w/bookings:release?key=k", "/v1/jobs/booked/bookings/begun/retry"} {
 				if status, text := r.ask("POST", path, fields{}); status != http.StatusConflict {
 					t.Errorf("%s: %d %s", path, status, text)

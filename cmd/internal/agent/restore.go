@@ -66,8 +66,8 @@ func (b backend) restoreTerms(ctx context.Context, how api.RestoreOptions) raftl
 			with.Archived = b.readEvidence(ctx, at, backup)
 		}
 		if restored := backup.Meta().GetRestored(); restored.GetUnread() != nil {
-			clusters := originOf(backup).clusters
-			with.Unread, _, _ = readUnread(ctx, restored.Unread, clusters, b.opts.Network) // or else the leader keeps trying
+			own, clusters := backup.Meta().GetArchive(), originOf(backup).clusters
+			with.Unread, _, _ = readUnread(ctx, restored, own, clusters, b.opts.Network) // or else the leader keeps trying
 		}
 		return with
 	}}

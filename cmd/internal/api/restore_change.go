@@ -52,6 +52,7 @@ var changeWords = []struct {
 }{
 	{restore.Run, restore.KindTrigger, "", "files and messages that are not known to have run start now, and may run twice"},
 	{restore.Run, "", "", "starts now, although it may have run"},
+	{restore.Run, restore.KindJob, restore.HasRun, "is due again for a date that has run under another schedule: to prevent that, pause before the restore, and run orrery job skip after it"},
 	{restore.Run, "", restore.Rebooked, "was booked again since, but starts at its old time, with its old values"},
 	{restore.Run, "", restore.Retried,
 		"starts now, although it was retried after the snapshot, with an unknown outcome"},
