@@ -335,7 +335,8 @@ func requirementsOf(jobs []api.Job) (notes []string) {
 }
 
 // crontabsOf returns the file, or the files in a folder that cron would read. Like cron, it ignores
-// names with a dot or a tilde, which are backups and leftovers of packages.
+// names with a dot or a tilde, which are backups and leftovers of packages. In this machine's
+// /etc/cron.d, it also ignores the files that others than root could have written.
 func crontabsOf(path string, found *conversion) (files []string, err error) {
 	if info, err := os.Stat(path); path == "-" || (err == nil && !info.IsDir()) {
 		return []string{path}, nil
@@ -353,11 +354,21 @@ func crontabsOf(path string, found *conversion) (files []string, err error) {
 			return nil, err
 		case strings.ContainsAny(entry.Name(), ".~#"):
 			found.note("%s: skipped, because cron ignores names with a dot or a tilde", file)
+		case isSystemFolder(path) && !isOnlyWritableBy(info, 0):
+			found.note("%s: skipped, because cron ignores a file that root does not own, or that others may write; "+
+				"name the file to import it", file)
 		default:
 			files = append(files, file)
 		}
 	}
 	return files, nil
+}
+
+// isSystemFolder reports whether path is this machine's /etc/cron.d. A copy of it has other owners.
+func isSystemFolder(path string) bool {
+	folder, _ := os.Stat(path)
+	system, err := os.Stat("/etc/cron.d")
+	return err == nil && os.SameFile(folder, system)
 }
 
 // hasUserColumn reports whether a crontab has a user column, judging by its path or else by its lines, and adds a note
