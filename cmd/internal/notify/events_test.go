@@ -533,12 +533,17 @@ func TestAudienceOfJobWithNotifyWhen(t *testing.T) {
 func TestMissedRunNamesRequiredTags(t *testing.T) {
 	n := &orrerypb.Notification{Kind: store.NotificationMissed, Reason: string(orrery.ReasonUnplaced)}
 	waits := &orrerypb.ExecutionRecord{Ready: true, Reason: n.Reason}
+	skipped := &orrerypb.ExecutionRecord{State: uint32(orrery.StateClosed), Reason: n.Reason}
+	const stillWaits = " It has not been skipped, and starts when it has a member."
 	for want, tags := range map[string]map[string]string{
 		"No member was up and had a free slot in time.":                          nil,
 		"No member with disk=fast, role=web was up and had a free slot in time.": {"role": "web:2", "disk": "fast"},
 	} {
-		if got := whyMissed(n, waits, orrery.Job{Tags: tags}); got != want {
-			t.Errorf("%v: %q, want %q", tags, got, want)
+		if got := whyMissed(n, waits, orrery.Job{Tags: tags}); got != want+stillWaits {
+			t.Errorf("%v: %q, want %q", tags, got, want+stillWaits)
+		}
+		if got := whyMissed(n, skipped, orrery.Job{Tags: tags}); got != want {
+			t.Errorf("%v, skipped: %q, want %q", tags, got, want)
 		}
 	}
 	late := &orrerypb.ExecutionRecord{

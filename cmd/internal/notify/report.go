@@ -137,7 +137,11 @@ func whyMissed(n *orrerypb.Notification, record *orrerypb.ExecutionRecord, job o
 		text = fmt.Sprintf("It was due at %s. ", formatTime(due))
 	}
 	if orrery.Reason(n.GetReason()) == orrery.ReasonUnplaced {
-		return text + whyUnplaced(job)
+		text += whyUnplaced(job)
+		if record != n.GetRecord() && orrery.State(record.GetState()) != orrery.StateClosed {
+			text += " It has not been skipped, and starts when it has a member."
+		}
+		return text
 	}
 	if record == n.GetRecord() { // the notification's copy predates the decision
 		record = &orrerypb.ExecutionRecord{Outcome: uint32(orrery.OutcomeSkipped), Reason: n.GetReason()}

@@ -197,7 +197,7 @@ func TestASurvivorReportsTheLostQuorum_long(t *testing.T) {
 	survivor.until("secret list", "chat")
 	cluster.Member("m1").Kill()
 	cluster.Member("m3").Kill()
-	c.untilChat(s, "the cluster has no leader, so no job starts")
+	c.untilChat(s, "finds no leader, so jobs may have stopped")
 
 	cluster.Member("m2").Kill() // it must remember what it has said
 	if err := cluster.Start(); err != nil {

@@ -188,12 +188,23 @@ func indexOrEnd(text, separator string) int {
 	return len(before)
 }
 
+// problemOf says what is wrong with the job of a concern, in words that follow the job's name.
+func (s *survey) problemOf(k *concern) string {
+	switch {
+	case k.Kind != attention.Unplaced || !wire.Time(k.AtNs).Equal(s.now):
+		return wordings[k.Kind].problem
+	case k.Execution == 0:
+		return "cannot run at its next due time"
+	}
+	return "waits for a member"
+}
+
 // entryOf words a concern of a job. With details, it reads the execution.
 func (s *survey) entryOf(k *concern, view *orrerypb.JobView, details bool) incident.Entry {
 	job := gateway.DefinitionOf(view).WithDefaults(orrery.ClusterConfig{})
 	e := incident.Entry{
 		ID: incident.OfJob(k.Job), Scope: k.Scope, Job: k.Job, Kind: k.Kind, Severity: incident.Error,
-		Since: wire.Time(k.SinceNs), Title: k.Job + " " + wordings[k.Kind].problem, Page: "/jobs/" + url.PathEscape(k.Job),
+		Since: wire.Time(k.SinceNs), Title: k.Job + " " + s.problemOf(k), Page: "/jobs/" + url.PathEscape(k.Job),
 		Acknowledged: k.acknowledged != nil,
 		Execution:    k.Execution, Definition: job, Failures: int(k.Streak.GetFailures()),
 		LastSuccess: wire.Time(cmp.Or(view.GetState().GetLastSuccessNs(), view.GetRecord().GetCreatedNs())),
@@ -273,7 +284,7 @@ func (r *Reporter) leaderless() incident.Survey {
 	}
 	s.Entries = []incident.Entry{{
 		ID: incident.NoLeader, Severity: incident.Critical, Since: standing.Since,
-		Title: "the cluster has no leader, so no job starts",
+		Title: r.self + " finds no leader, so jobs may have stopped",
 		Text: fmt.Sprintf("%s knows no leader: %s.\nIf only the network to %[1]s has failed, the other servers may still run jobs.",
 			r.self, standing.Waits),
 	}}

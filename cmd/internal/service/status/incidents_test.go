@@ -56,6 +56,17 @@ func TestAJobWhoseOnlyMemberIsDownSaysSo(t *testing.T) {
 	})
 }
 
+// The title must not make a person run a job again that has run at its last due time.
+func TestTheIncidentOfAJobWithoutAMemberIsAboutItsNextDueTime(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.put("dump", "true", onDB)
+		c.status["db1"] = api.MemberFailed
+		if got := c.incidents(); !strings.Contains(got, "| dump cannot run at its next due time |") {
+			c.t.Errorf("got\n%s", got)
+		}
+	})
+}
+
 func TestAMissingSecretOfAScopesReceiverIsOneProblem(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		c.ask("PUT", "scopes/shop",
