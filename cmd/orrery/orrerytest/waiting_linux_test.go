@@ -188,3 +188,40 @@ func TestTheRunForAnOwedDateSkipsItsNewDueTime(t *testing.T) {
 	s.apply(fmt.Sprintf(job, "0 0 20 * * *", offset, false))
 	s.do("job run report --date "+now.Format(time.DateOnly), "20:00:00 is also for the date .*, so it is skipped")
 }
+
+// dailyDueSoon returns a schedule that is due once a day, next in a few seconds, in a zone in which it is noon.
+func dailyDueSoon() string {
+	offset := time.Now().UTC().Hour() - 12
+	due := time.Now().Add(6 * time.Second).In(time.FixedZone("", -offset*3600))
+	return fmt.Sprintf(`schedule: "%s * * *", timezone: "Etc/GMT%+d"`, due.Format("5 4 15"), offset)
+}
+
+func TestAManualRunSkipsTheDueTimeThatAPauseHolds_long(t *testing.T) {
+	s := newSession(t)
+	s.do("pause set hold --for 1h")
+	daily := dailyDueSoon()
+	s.apply(fmt.Sprintf(`
+- {name: bill, %[1]s, command: "true"}
+- {name: again, %[1]s, command: "true"}
+- {name: one, %[1]s, params: {c: {default: all}}, command: "true"}`, daily))
+	s.until("resume hold --dry-run -o json", `"due": 3`)
+	s.do("job run bill --wait", "A pause holds the due time .* so it is skipped")
+	s.neverSays("job run bill --wait", "A pause holds")
+	s.do("job run again --wait", `orrery pause delete ran-\S+-again`)
+	s.do("pause delete --yes " + regexp.MustCompile(`ran-\S+-again`).FindString(s.do("pause list")))
+	s.neverSays("job run one -p c=acme --wait", "A pause holds")
+	s.do("resume hold --missed all")
+	s.until("execution list again", "catch")
+	s.until("execution list one", "catch")
+	s.until("execution list bill --skipped", "paused")
+	s.neverSays("execution list bill", "catch")
+}
+
+func TestAManualRunAsksAboutADueTimeThatWaitsForAMember_long(t *testing.T) {
+	s := newSession(t)
+	daily := dailyDueSoon()
+	s.apply(`{name: dump, ` + daily + `, tags: {host: away}, command: "true"}`)
+	waiting := s.latest("dump", "queued")
+	s.until("execution list dump", "catch_up")
+	s.do("job run dump", "Execution "+waiting+" is doing the same work, and has not ended, so both would run")
+}

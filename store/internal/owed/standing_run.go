@@ -141,10 +141,15 @@ func (l *lookup) repeatsDownstream(run *txn.Execution) *orrerypb.Standing {
 }
 
 // isRetrying reports whether the open execution x is for the same work as a new run, and is more than a regular run: it
-// has values or a date of its own, or tries again after a failure.
+// has values or a date of its own, tries again after a failure, or is late because it still waits for a member.
 func (l *lookup) isRetrying(x *orrerypb.ExecutionRecord, run *txn.Execution) bool {
-	isSpecial := x.Subject != 0 || x.OwnDate || x.Repairs != 0 || hasFailedSlot(x)
+	isSpecial := x.Subject != 0 || x.OwnDate || x.Repairs != 0 || hasFailedSlot(x) || waitsForMember(x)
 	return isSpecial && l.Sees(x.Scope) && l.wouldDo(run, asOwedRecord(l.KV, l.withDefinition(x)))
+}
+
+// waitsForMember reports whether an open execution has found no member in time, and starts once it finds one.
+func waitsForMember(x *orrerypb.ExecutionRecord) bool {
+	return !facts.HasSlots(x) && orrery.Reason(x.Reason) == orrery.ReasonUnplaced
 }
 
 // hasFailedSlot reports whether an open execution has got an automatic retry, or waits for one.
