@@ -55,6 +55,7 @@ const (
 	probeDateRead       = "read-date-undone"
 	probeBackfillUndone = "backfill-left-undone"
 	probeRepairYielded  = "repair-taken-over"
+	probeCatchUpYielded = "catch-up-taken-over"
 	probeTakenOver      = "retry-taken-over"
 	probeRepeatStopped  = "late-success-spared"
 	probeAdopted        = "mark-after-other-run"
@@ -120,6 +121,7 @@ var ownProbes = orrery.Probes{
 	{Name: probeBackfillUndone, Component: "cluster", Marks: "a cancelled run of a backfill stayed owed"},
 	{Name: probeTakenOver, Component: "cluster", Marks: "a manual run took over from an automatic retry"},
 	{Name: probeRepairYielded, Component: "cluster", Marks: "a manual run took over from a waiting repair"},
+	{Name: probeCatchUpYielded, Component: "cluster", Marks: "a manual run made up for a catch-up"},
 	{Name: probeRepeatStopped, Component: "cluster", Marks: "a repair that had begun left out what had succeeded late"},
 	{Name: probeAdopted, Component: "cluster", Marks: "work that another chain had done was marked as done"},
 	{Name: probeOutdated, Component: "cluster", Marks: "a repair left the success of a later job listed as undone"},
@@ -230,8 +232,11 @@ func (w *World) checkRepeatProbes(x *orrerypb.ExecutionRecord) {
 			w.probe(probeRepeatStopped)
 		}
 	}
-	if x.TakenOverBy != 0 {
+	switch {
+	case x.TakenOverBy > x.Id:
 		w.probe(probeRepairYielded)
+	case x.TakenOverBy != 0:
+		w.probe(probeCatchUpYielded)
 	}
 	if x.Repairs == 0 || orrery.Outcome(x.Outcome) != orrery.OutcomeSucceeded {
 		return

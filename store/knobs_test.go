@@ -141,6 +141,9 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 			"raise-version 9\n put a\n put b needs=a\n run a\n work 1 ok\n chain 1 b\n work 2 fail\n retry 1 redo\n work 3 ok",
 			script,
 		},
+		"catch-up-beside-manual": {
+			"raise-version 9\n put a next=10s\n at 20s\n run a\n work 1 ok\n fire a fires=10s! next=70s", script,
+		},
 		"retry-beside-manual": {"raise-version 9\n put a retries=1\n run a\n work 1 fail\n run a\n assign 2 on=m1", script},
 		"repair-keeps-values": {
 			"raise-version 8\n put a params=n:1\n put b needs=a params=n:0\n run a\n work 1 fail\n put a params=n:2\n retry 1\n work 2 ok\n chain 2 b\n values 3",

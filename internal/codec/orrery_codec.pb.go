@@ -6040,6 +6040,11 @@ func sizeJobState(m *orrerypb.JobState) int {
 	if m.PromisedDueNs != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.PromisedDueNs))
 	}
+	if len(m.ByHand) > 0 {
+		for _, v := range m.ByHand {
+			n += 2 + protowire.SizeBytes(Size(v))
+		}
+	}
 	return n
 }
 
@@ -6049,6 +6054,11 @@ func putJobState(w field.Writer, m *orrerypb.JobState) field.Writer {
 	}
 	if b := *unknownJobState.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if len(m.ByHand) > 0 {
+		for i := len(m.ByHand) - 1; i >= 0; i-- {
+			w = PutNested(w, m.ByHand[i]).Wrap(3778, w.Free())
+		}
 	}
 	if m.PromisedDueNs != 0 {
 		w = w.Varint(3768, uint64(m.PromisedDueNs))
@@ -6547,6 +6557,10 @@ func mergeJobState(m *orrerypb.JobState, b []byte, depth int) bool {
 			m.ReportedByNs = int64(r.Varint())
 		case 3768:
 			m.PromisedDueNs = int64(r.Varint())
+		case 3778:
+			v := new(orrerypb.SuccessByHand)
+			r.Require(MergeNested(v, r.Bytes(), depth-1))
+			m.ByHand = append(m.ByHand, v)
 		default:
 			return false
 		}
@@ -6682,6 +6696,12 @@ func cloneJobState(m *orrerypb.JobState) *orrerypb.JobState {
 	c.LastMemoryBytes = m.LastMemoryBytes
 	c.ReportedByNs = m.ReportedByNs
 	c.PromisedDueNs = m.PromisedDueNs
+	if len(m.ByHand) > 0 {
+		c.ByHand = make([]*orrerypb.SuccessByHand, len(m.ByHand))
+		for i, v := range m.ByHand {
+			c.ByHand[i] = field.OrNew(Clone(v))
+		}
+	}
 	if b := *unknownJobState.In(m); len(b) > 0 {
 		*unknownJobState.In(c) = append([]byte{}, b...)
 	}

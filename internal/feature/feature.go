@@ -224,4 +224,5 @@ const (
 	BootFailures    // the failure of a run for a boot stays undone until the job succeeds on that member
 	TakenNames      // the name of a partial result is kept if a dependent job has a parameter of that name
 	MovedPauses     // the pauses of `orrery job skip` and `job disable --until` move with their job to another scope
+	RunsByHand      // a catch-up is skipped if a person has run its date since it was due
 )

@@ -120,11 +120,6 @@ func (ps Pauses) Decide(
 	return d, Window{}
 }
 
-// Skips reports whether a due time that ps hold is certain to be skipped afterwards. p is the job's policy.
-func Skips(ps Pauses, due time.Time, p schedule.MisfirePolicy) bool {
-	return ps.stretchAt(due).policy(p).Policy == schedule.MisfireSkip
-}
-
 // stretch is a time in which the same rule applies to all due times.
 type stretch struct {
 	pause  string // that sets the rule; "": none is in force

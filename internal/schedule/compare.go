@@ -32,17 +32,3 @@ func OnlyDueAhead(s *Schedule, date Date, now time.Time) time.Time {
 	}
 	return due
 }
-
-// OnlyDueSince returns the due time for a date if a schedule has exactly one, and that is between the due time head and
-// now, inclusive. Otherwise it returns zero.
-func OnlyDueSince(s *Schedule, date Date, head, now time.Time) time.Time {
-	isFor := func(due time.Time) bool { return !due.IsZero() && s.DateOf(due) == date }
-	due := s.Prev(now)
-	for n := 1; n < MaxFires && due.After(head) && !isFor(due); n++ {
-		due = s.Prev(due.Add(-1))
-	}
-	if !isFor(due) || due.Before(head) || isFor(s.Next(due)) || isFor(s.Prev(due.Add(-1))) {
-		return time.Time{}
-	}
-	return due
-}

@@ -10892,6 +10892,7 @@ type JobState struct {
 	LastMemoryBytes  int64                  `protobuf:"varint,431,opt,name=last_memory_bytes,json=lastMemoryBytes,proto3" json:"last_memory_bytes,omitempty"`   // version 8: the largest process of its latest measured execution; 0: there is none
 	ReportedByNs     int64                  `protobuf:"varint,470,opt,name=reported_by_ns,json=reportedByNs,proto3" json:"reported_by_ns,omitempty"`            // version 9: the finish_by that was last reported as late, even if late is absent; 0: none
 	PromisedDueNs    int64                  `protobuf:"varint,471,opt,name=promised_due_ns,json=promisedDueNs,proto3" json:"promised_due_ns,omitempty"`         // version 9: the past due time of the promise that was open when the job was disabled; 0: none
+	ByHand           []*SuccessByHand       `protobuf:"bytes,472,rep,name=by_hand,json=byHand,proto3" json:"by_hand,omitempty"`                                 // version 9: the latest that may make up for an undecided due time, oldest first
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -11528,6 +11529,74 @@ func (x *JobState) GetPromisedDueNs() int64 {
 	return 0
 }
 
+func (x *JobState) GetByHand() []*SuccessByHand {
+	if x != nil {
+		return x.ByHand
+	}
+	return nil
+}
+
+// SuccessByHand is a success of a job's regular work, which a person has asked for while a due time was overdue.
+type SuccessByHand struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Execution     uint64                 `protobuf:"varint,1,opt,name=execution,proto3" json:"execution,omitempty"`
+	Date          int32                  `protobuf:"varint,2,opt,name=date,proto3" json:"date,omitempty"`
+	CreatedNs     int64                  `protobuf:"varint,3,opt,name=created_ns,json=createdNs,proto3" json:"created_ns,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SuccessByHand) Reset() {
+	*x = SuccessByHand{}
+	mi := &file_orrery_proto_msgTypes[115]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SuccessByHand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SuccessByHand) ProtoMessage() {}
+
+func (x *SuccessByHand) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[115]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SuccessByHand.ProtoReflect.Descriptor instead.
+func (*SuccessByHand) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{115}
+}
+
+func (x *SuccessByHand) GetExecution() uint64 {
+	if x != nil {
+		return x.Execution
+	}
+	return 0
+}
+
+func (x *SuccessByHand) GetDate() int32 {
+	if x != nil {
+		return x.Date
+	}
+	return 0
+}
+
+func (x *SuccessByHand) GetCreatedNs() int64 {
+	if x != nil {
+		return x.CreatedNs
+	}
+	return 0
+}
+
 // UsualItems describes the items or members of a job's latest run that fanned out, for rehearsals.
 type UsualItems struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11539,7 +11608,7 @@ type UsualItems struct {
 
 func (x *UsualItems) Reset() {
 	*x = UsualItems{}
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11551,7 +11620,7 @@ func (x *UsualItems) String() string {
 func (*UsualItems) ProtoMessage() {}
 
 func (x *UsualItems) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11564,7 +11633,7 @@ func (x *UsualItems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsualItems.ProtoReflect.Descriptor instead.
 func (*UsualItems) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{115}
+	return file_orrery_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *UsualItems) GetCount() uint32 {
@@ -11593,7 +11662,7 @@ type FormerName struct {
 
 func (x *FormerName) Reset() {
 	*x = FormerName{}
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11605,7 +11674,7 @@ func (x *FormerName) String() string {
 func (*FormerName) ProtoMessage() {}
 
 func (x *FormerName) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11618,7 +11687,7 @@ func (x *FormerName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerName.ProtoReflect.Descriptor instead.
 func (*FormerName) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{116}
+	return file_orrery_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *FormerName) GetName() string {
@@ -11654,7 +11723,7 @@ type FiredSpan struct {
 
 func (x *FiredSpan) Reset() {
 	*x = FiredSpan{}
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11666,7 +11735,7 @@ func (x *FiredSpan) String() string {
 func (*FiredSpan) ProtoMessage() {}
 
 func (x *FiredSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11679,7 +11748,7 @@ func (x *FiredSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FiredSpan.ProtoReflect.Descriptor instead.
 func (*FiredSpan) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{117}
+	return file_orrery_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *FiredSpan) GetFromNs() int64 {
@@ -11718,7 +11787,7 @@ type FinishCheck struct {
 
 func (x *FinishCheck) Reset() {
 	*x = FinishCheck{}
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11730,7 +11799,7 @@ func (x *FinishCheck) String() string {
 func (*FinishCheck) ProtoMessage() {}
 
 func (x *FinishCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11743,7 +11812,7 @@ func (x *FinishCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishCheck.ProtoReflect.Descriptor instead.
 func (*FinishCheck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{118}
+	return file_orrery_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *FinishCheck) GetAtNs() int64 {
@@ -11806,7 +11875,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11818,7 +11887,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11831,7 +11900,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{119}
+	return file_orrery_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Forecast) GetJob() string {
@@ -11910,7 +11979,7 @@ type ForecastStep struct {
 
 func (x *ForecastStep) Reset() {
 	*x = ForecastStep{}
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11922,7 +11991,7 @@ func (x *ForecastStep) String() string {
 func (*ForecastStep) ProtoMessage() {}
 
 func (x *ForecastStep) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11935,7 +12004,7 @@ func (x *ForecastStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastStep.ProtoReflect.Descriptor instead.
 func (*ForecastStep) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{120}
+	return file_orrery_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *ForecastStep) GetJob() string {
@@ -11993,7 +12062,7 @@ type BackfillRecord struct {
 
 func (x *BackfillRecord) Reset() {
 	*x = BackfillRecord{}
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12005,7 +12074,7 @@ func (x *BackfillRecord) String() string {
 func (*BackfillRecord) ProtoMessage() {}
 
 func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12018,7 +12087,7 @@ func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRecord.ProtoReflect.Descriptor instead.
 func (*BackfillRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{121}
+	return file_orrery_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *BackfillRecord) GetId() uint64 {
@@ -12118,7 +12187,7 @@ type BackfillJob struct {
 
 func (x *BackfillJob) Reset() {
 	*x = BackfillJob{}
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12130,7 +12199,7 @@ func (x *BackfillJob) String() string {
 func (*BackfillJob) ProtoMessage() {}
 
 func (x *BackfillJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12143,7 +12212,7 @@ func (x *BackfillJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillJob.ProtoReflect.Descriptor instead.
 func (*BackfillJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{122}
+	return file_orrery_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *BackfillJob) GetName() string {
@@ -12234,7 +12303,7 @@ type Spans struct {
 
 func (x *Spans) Reset() {
 	*x = Spans{}
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12246,7 +12315,7 @@ func (x *Spans) String() string {
 func (*Spans) ProtoMessage() {}
 
 func (x *Spans) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12259,7 +12328,7 @@ func (x *Spans) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spans.ProtoReflect.Descriptor instead.
 func (*Spans) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{123}
+	return file_orrery_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Spans) GetFirst() uint32 {
@@ -12393,7 +12462,7 @@ type ExecutionRecord struct {
 
 func (x *ExecutionRecord) Reset() {
 	*x = ExecutionRecord{}
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12405,7 +12474,7 @@ func (x *ExecutionRecord) String() string {
 func (*ExecutionRecord) ProtoMessage() {}
 
 func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12418,7 +12487,7 @@ func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionRecord.ProtoReflect.Descriptor instead.
 func (*ExecutionRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{124}
+	return file_orrery_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *ExecutionRecord) GetId() uint64 {
@@ -13183,7 +13252,7 @@ type Waiver struct {
 
 func (x *Waiver) Reset() {
 	*x = Waiver{}
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13195,7 +13264,7 @@ func (x *Waiver) String() string {
 func (*Waiver) ProtoMessage() {}
 
 func (x *Waiver) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13208,7 +13277,7 @@ func (x *Waiver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Waiver.ProtoReflect.Descriptor instead.
 func (*Waiver) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{125}
+	return file_orrery_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Waiver) GetJobs() []uint64 {
@@ -13253,7 +13322,7 @@ type Item struct {
 
 func (x *Item) Reset() {
 	*x = Item{}
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13265,7 +13334,7 @@ func (x *Item) String() string {
 func (*Item) ProtoMessage() {}
 
 func (x *Item) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13278,7 +13347,7 @@ func (x *Item) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Item.ProtoReflect.Descriptor instead.
 func (*Item) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{126}
+	return file_orrery_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Item) GetIndex() uint32 {
@@ -13334,7 +13403,7 @@ type ItemRow struct {
 
 func (x *ItemRow) Reset() {
 	*x = ItemRow{}
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13346,7 +13415,7 @@ func (x *ItemRow) String() string {
 func (*ItemRow) ProtoMessage() {}
 
 func (x *ItemRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13359,7 +13428,7 @@ func (x *ItemRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemRow.ProtoReflect.Descriptor instead.
 func (*ItemRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{127}
+	return file_orrery_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *ItemRow) GetIndex() uint32 {
@@ -13439,7 +13508,7 @@ type ItemTable struct {
 
 func (x *ItemTable) Reset() {
 	*x = ItemTable{}
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13451,7 +13520,7 @@ func (x *ItemTable) String() string {
 func (*ItemTable) ProtoMessage() {}
 
 func (x *ItemTable) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13464,7 +13533,7 @@ func (x *ItemTable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemTable.ProtoReflect.Descriptor instead.
 func (*ItemTable) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{128}
+	return file_orrery_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *ItemTable) GetRows() []*ItemRow {
@@ -13525,7 +13594,7 @@ type Approval struct {
 
 func (x *Approval) Reset() {
 	*x = Approval{}
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13537,7 +13606,7 @@ func (x *Approval) String() string {
 func (*Approval) ProtoMessage() {}
 
 func (x *Approval) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13550,7 +13619,7 @@ func (x *Approval) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Approval.ProtoReflect.Descriptor instead.
 func (*Approval) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{129}
+	return file_orrery_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Approval) GetRule() *ApprovalRule {
@@ -13687,7 +13756,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13699,7 +13768,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13712,7 +13781,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{130}
+	return file_orrery_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Progress) GetSlots() uint32 {
@@ -13918,7 +13987,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13930,7 +13999,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13943,7 +14012,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{131}
+	return file_orrery_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Watch) GetSetNs() int64 {
@@ -14013,7 +14082,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14025,7 +14094,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14038,7 +14107,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{132}
+	return file_orrery_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Parent) GetJob() string {
@@ -14234,7 +14303,7 @@ type SlotRecord struct {
 
 func (x *SlotRecord) Reset() {
 	*x = SlotRecord{}
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14246,7 +14315,7 @@ func (x *SlotRecord) String() string {
 func (*SlotRecord) ProtoMessage() {}
 
 func (x *SlotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14259,7 +14328,7 @@ func (x *SlotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotRecord.ProtoReflect.Descriptor instead.
 func (*SlotRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{133}
+	return file_orrery_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *SlotRecord) GetState() uint32 {
@@ -14428,7 +14497,7 @@ type AttemptRecord struct {
 
 func (x *AttemptRecord) Reset() {
 	*x = AttemptRecord{}
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14440,7 +14509,7 @@ func (x *AttemptRecord) String() string {
 func (*AttemptRecord) ProtoMessage() {}
 
 func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14453,7 +14522,7 @@ func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRecord.ProtoReflect.Descriptor instead.
 func (*AttemptRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{134}
+	return file_orrery_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *AttemptRecord) GetN() uint32 {
@@ -14556,7 +14625,7 @@ type OutboxRow struct {
 
 func (x *OutboxRow) Reset() {
 	*x = OutboxRow{}
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14568,7 +14637,7 @@ func (x *OutboxRow) String() string {
 func (*OutboxRow) ProtoMessage() {}
 
 func (x *OutboxRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14581,7 +14650,7 @@ func (x *OutboxRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRow.ProtoReflect.Descriptor instead.
 func (*OutboxRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{135}
+	return file_orrery_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *OutboxRow) GetKey() *OutboxKey {
@@ -14704,7 +14773,7 @@ type TreeRecord struct {
 
 func (x *TreeRecord) Reset() {
 	*x = TreeRecord{}
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14716,7 +14785,7 @@ func (x *TreeRecord) String() string {
 func (*TreeRecord) ProtoMessage() {}
 
 func (x *TreeRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14729,7 +14798,7 @@ func (x *TreeRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRecord.ProtoReflect.Descriptor instead.
 func (*TreeRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{136}
+	return file_orrery_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *TreeRecord) GetRoot() uint64 {
@@ -14827,7 +14896,7 @@ type Correction struct {
 
 func (x *Correction) Reset() {
 	*x = Correction{}
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14839,7 +14908,7 @@ func (x *Correction) String() string {
 func (*Correction) ProtoMessage() {}
 
 func (x *Correction) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14852,7 +14921,7 @@ func (x *Correction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Correction.ProtoReflect.Descriptor instead.
 func (*Correction) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{137}
+	return file_orrery_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Correction) GetUid() uint64 {
@@ -14883,7 +14952,7 @@ type RequestRecord struct {
 
 func (x *RequestRecord) Reset() {
 	*x = RequestRecord{}
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14895,7 +14964,7 @@ func (x *RequestRecord) String() string {
 func (*RequestRecord) ProtoMessage() {}
 
 func (x *RequestRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14908,7 +14977,7 @@ func (x *RequestRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRecord.ProtoReflect.Descriptor instead.
 func (*RequestRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{138}
+	return file_orrery_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *RequestRecord) GetRequestId() string {
@@ -14984,7 +15053,7 @@ type Notification struct {
 
 func (x *Notification) Reset() {
 	*x = Notification{}
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14996,7 +15065,7 @@ func (x *Notification) String() string {
 func (*Notification) ProtoMessage() {}
 
 func (x *Notification) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15009,7 +15078,7 @@ func (x *Notification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notification.ProtoReflect.Descriptor instead.
 func (*Notification) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{139}
+	return file_orrery_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *Notification) GetId() uint64 {
@@ -15166,7 +15235,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15178,7 +15247,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15191,7 +15260,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{140}
+	return file_orrery_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Delivery) GetTry() uint64 {
@@ -15241,7 +15310,7 @@ type DayCount struct {
 
 func (x *DayCount) Reset() {
 	*x = DayCount{}
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15253,7 +15322,7 @@ func (x *DayCount) String() string {
 func (*DayCount) ProtoMessage() {}
 
 func (x *DayCount) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15266,7 +15335,7 @@ func (x *DayCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayCount.ProtoReflect.Descriptor instead.
 func (*DayCount) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{141}
+	return file_orrery_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *DayCount) GetDayNs() int64 {
@@ -15305,7 +15374,7 @@ type SecretRecord struct {
 
 func (x *SecretRecord) Reset() {
 	*x = SecretRecord{}
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15317,7 +15386,7 @@ func (x *SecretRecord) String() string {
 func (*SecretRecord) ProtoMessage() {}
 
 func (x *SecretRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15330,7 +15399,7 @@ func (x *SecretRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRecord.ProtoReflect.Descriptor instead.
 func (*SecretRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{142}
+	return file_orrery_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *SecretRecord) GetName() string {
@@ -15399,7 +15468,7 @@ type TokenRecord struct {
 
 func (x *TokenRecord) Reset() {
 	*x = TokenRecord{}
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15411,7 +15480,7 @@ func (x *TokenRecord) String() string {
 func (*TokenRecord) ProtoMessage() {}
 
 func (x *TokenRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15424,7 +15493,7 @@ func (x *TokenRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRecord.ProtoReflect.Descriptor instead.
 func (*TokenRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{143}
+	return file_orrery_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *TokenRecord) GetId() uint64 {
@@ -15562,7 +15631,7 @@ type Booking struct {
 
 func (x *Booking) Reset() {
 	*x = Booking{}
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15574,7 +15643,7 @@ func (x *Booking) String() string {
 func (*Booking) ProtoMessage() {}
 
 func (x *Booking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15587,7 +15656,7 @@ func (x *Booking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Booking.ProtoReflect.Descriptor instead.
 func (*Booking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{144}
+	return file_orrery_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *Booking) GetKey() string {
@@ -15749,7 +15818,7 @@ type Body struct {
 
 func (x *Body) Reset() {
 	*x = Body{}
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15761,7 +15830,7 @@ func (x *Body) String() string {
 func (*Body) ProtoMessage() {}
 
 func (x *Body) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15774,7 +15843,7 @@ func (x *Body) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Body.ProtoReflect.Descriptor instead.
 func (*Body) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{145}
+	return file_orrery_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *Body) GetContent() []byte {
@@ -15815,7 +15884,7 @@ type NamedRecord struct {
 
 func (x *NamedRecord) Reset() {
 	*x = NamedRecord{}
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15827,7 +15896,7 @@ func (x *NamedRecord) String() string {
 func (*NamedRecord) ProtoMessage() {}
 
 func (x *NamedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15840,7 +15909,7 @@ func (x *NamedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedRecord.ProtoReflect.Descriptor instead.
 func (*NamedRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{146}
+	return file_orrery_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *NamedRecord) GetNamed() *Named {
@@ -15912,7 +15981,7 @@ type Catalog struct {
 
 func (x *Catalog) Reset() {
 	*x = Catalog{}
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15924,7 +15993,7 @@ func (x *Catalog) String() string {
 func (*Catalog) ProtoMessage() {}
 
 func (x *Catalog) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15937,7 +16006,7 @@ func (x *Catalog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Catalog.ProtoReflect.Descriptor instead.
 func (*Catalog) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{147}
+	return file_orrery_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *Catalog) GetRecords() []*NamedRecord {
@@ -15989,7 +16058,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16001,7 +16070,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16014,7 +16083,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{148}
+	return file_orrery_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -16109,7 +16178,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16121,7 +16190,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16134,7 +16203,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{149}
+	return file_orrery_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -16177,7 +16246,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16189,7 +16258,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16202,7 +16271,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{150}
+	return file_orrery_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *SnapshotChunk) GetKeys() [][]byte {
@@ -16229,7 +16298,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16241,7 +16310,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16254,7 +16323,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{151}
+	return file_orrery_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -16314,7 +16383,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16326,7 +16395,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16339,7 +16408,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{152}
+	return file_orrery_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *Event) GetIndex() uint64 {
@@ -16589,7 +16658,7 @@ type Envelope struct {
 
 func (x *Envelope) Reset() {
 	*x = Envelope{}
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16601,7 +16670,7 @@ func (x *Envelope) String() string {
 func (*Envelope) ProtoMessage() {}
 
 func (x *Envelope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16614,7 +16683,7 @@ func (x *Envelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Envelope.ProtoReflect.Descriptor instead.
 func (*Envelope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{153}
+	return file_orrery_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *Envelope) GetFromMember() string {
@@ -16711,7 +16780,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16723,7 +16792,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16736,7 +16805,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{154}
+	return file_orrery_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *Heartbeat) GetMember() string {
@@ -16989,7 +17058,7 @@ type HeldAttempt struct {
 
 func (x *HeldAttempt) Reset() {
 	*x = HeldAttempt{}
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17001,7 +17070,7 @@ func (x *HeldAttempt) String() string {
 func (*HeldAttempt) ProtoMessage() {}
 
 func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17014,7 +17083,7 @@ func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldAttempt.ProtoReflect.Descriptor instead.
 func (*HeldAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{155}
+	return file_orrery_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *HeldAttempt) GetAttempt() *AttemptRef {
@@ -17053,7 +17122,7 @@ type HeartbeatGranted struct {
 
 func (x *HeartbeatGranted) Reset() {
 	*x = HeartbeatGranted{}
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17065,7 +17134,7 @@ func (x *HeartbeatGranted) String() string {
 func (*HeartbeatGranted) ProtoMessage() {}
 
 func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17078,7 +17147,7 @@ func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatGranted.ProtoReflect.Descriptor instead.
 func (*HeartbeatGranted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{156}
+	return file_orrery_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *HeartbeatGranted) GetTerm() uint64 {
@@ -17171,7 +17240,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17183,7 +17252,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17196,7 +17265,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{157}
+	return file_orrery_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *Watches) GetHash() uint64 {
@@ -17234,7 +17303,7 @@ type AskHash struct {
 
 func (x *AskHash) Reset() {
 	*x = AskHash{}
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17246,7 +17315,7 @@ func (x *AskHash) String() string {
 func (*AskHash) ProtoMessage() {}
 
 func (x *AskHash) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17259,7 +17328,7 @@ func (x *AskHash) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskHash.ProtoReflect.Descriptor instead.
 func (*AskHash) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{158}
+	return file_orrery_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *AskHash) GetMember() string {
@@ -17312,7 +17381,7 @@ type HashKnown struct {
 
 func (x *HashKnown) Reset() {
 	*x = HashKnown{}
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17324,7 +17393,7 @@ func (x *HashKnown) String() string {
 func (*HashKnown) ProtoMessage() {}
 
 func (x *HashKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17337,7 +17406,7 @@ func (x *HashKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashKnown.ProtoReflect.Descriptor instead.
 func (*HashKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{159}
+	return file_orrery_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *HashKnown) GetMember() string {
@@ -17405,7 +17474,7 @@ type WatchedTrigger struct {
 
 func (x *WatchedTrigger) Reset() {
 	*x = WatchedTrigger{}
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17417,7 +17486,7 @@ func (x *WatchedTrigger) String() string {
 func (*WatchedTrigger) ProtoMessage() {}
 
 func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17430,7 +17499,7 @@ func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchedTrigger.ProtoReflect.Descriptor instead.
 func (*WatchedTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{160}
+	return file_orrery_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *WatchedTrigger) GetJob() string {
@@ -17544,7 +17613,7 @@ type FormerTrigger struct {
 
 func (x *FormerTrigger) Reset() {
 	*x = FormerTrigger{}
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17556,7 +17625,7 @@ func (x *FormerTrigger) String() string {
 func (*FormerTrigger) ProtoMessage() {}
 
 func (x *FormerTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17569,7 +17638,7 @@ func (x *FormerTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerTrigger.ProtoReflect.Descriptor instead.
 func (*FormerTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{161}
+	return file_orrery_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *FormerTrigger) GetTrigger() *JobTrigger {
@@ -17604,7 +17673,7 @@ type NotLeader struct {
 
 func (x *NotLeader) Reset() {
 	*x = NotLeader{}
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17616,7 +17685,7 @@ func (x *NotLeader) String() string {
 func (*NotLeader) ProtoMessage() {}
 
 func (x *NotLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17629,7 +17698,7 @@ func (x *NotLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotLeader.ProtoReflect.Descriptor instead.
 func (*NotLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{162}
+	return file_orrery_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *NotLeader) GetTerm() uint64 {
@@ -17658,7 +17727,7 @@ type LeaderKnown struct {
 
 func (x *LeaderKnown) Reset() {
 	*x = LeaderKnown{}
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17670,7 +17739,7 @@ func (x *LeaderKnown) String() string {
 func (*LeaderKnown) ProtoMessage() {}
 
 func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17683,7 +17752,7 @@ func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderKnown.ProtoReflect.Descriptor instead.
 func (*LeaderKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{163}
+	return file_orrery_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *LeaderKnown) GetTerm() uint64 {
@@ -17711,7 +17780,7 @@ type AskLeader struct {
 
 func (x *AskLeader) Reset() {
 	*x = AskLeader{}
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17723,7 +17792,7 @@ func (x *AskLeader) String() string {
 func (*AskLeader) ProtoMessage() {}
 
 func (x *AskLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17736,7 +17805,7 @@ func (x *AskLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeader.ProtoReflect.Descriptor instead.
 func (*AskLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{164}
+	return file_orrery_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *AskLeader) GetTerm() uint64 {
@@ -17769,7 +17838,7 @@ type CheckRoute struct {
 
 func (x *CheckRoute) Reset() {
 	*x = CheckRoute{}
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17781,7 +17850,7 @@ func (x *CheckRoute) String() string {
 func (*CheckRoute) ProtoMessage() {}
 
 func (x *CheckRoute) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17794,7 +17863,7 @@ func (x *CheckRoute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRoute.ProtoReflect.Descriptor instead.
 func (*CheckRoute) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{165}
+	return file_orrery_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *CheckRoute) GetTerm() uint64 {
@@ -17844,7 +17913,7 @@ type AskLeases struct {
 
 func (x *AskLeases) Reset() {
 	*x = AskLeases{}
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17856,7 +17925,7 @@ func (x *AskLeases) String() string {
 func (*AskLeases) ProtoMessage() {}
 
 func (x *AskLeases) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17869,7 +17938,7 @@ func (x *AskLeases) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeases.ProtoReflect.Descriptor instead.
 func (*AskLeases) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{166}
+	return file_orrery_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *AskLeases) GetTerm() uint64 {
@@ -17899,7 +17968,7 @@ type LeasesLeft struct {
 
 func (x *LeasesLeft) Reset() {
 	*x = LeasesLeft{}
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17911,7 +17980,7 @@ func (x *LeasesLeft) String() string {
 func (*LeasesLeft) ProtoMessage() {}
 
 func (x *LeasesLeft) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17924,7 +17993,7 @@ func (x *LeasesLeft) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasesLeft.ProtoReflect.Descriptor instead.
 func (*LeasesLeft) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{167}
+	return file_orrery_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *LeasesLeft) GetTerm() uint64 {
@@ -17954,7 +18023,7 @@ type OfferAttempts struct {
 
 func (x *OfferAttempts) Reset() {
 	*x = OfferAttempts{}
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17966,7 +18035,7 @@ func (x *OfferAttempts) String() string {
 func (*OfferAttempts) ProtoMessage() {}
 
 func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17979,7 +18048,7 @@ func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAttempts.ProtoReflect.Descriptor instead.
 func (*OfferAttempts) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{168}
+	return file_orrery_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *OfferAttempts) GetTerm() uint64 {
@@ -18018,7 +18087,7 @@ type OfferAccepted struct {
 
 func (x *OfferAccepted) Reset() {
 	*x = OfferAccepted{}
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18030,7 +18099,7 @@ func (x *OfferAccepted) String() string {
 func (*OfferAccepted) ProtoMessage() {}
 
 func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18043,7 +18112,7 @@ func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAccepted.ProtoReflect.Descriptor instead.
 func (*OfferAccepted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{169}
+	return file_orrery_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *OfferAccepted) GetTerm() uint64 {
@@ -18126,7 +18195,7 @@ type RunAttempt struct {
 
 func (x *RunAttempt) Reset() {
 	*x = RunAttempt{}
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18138,7 +18207,7 @@ func (x *RunAttempt) String() string {
 func (*RunAttempt) ProtoMessage() {}
 
 func (x *RunAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18151,7 +18220,7 @@ func (x *RunAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAttempt.ProtoReflect.Descriptor instead.
 func (*RunAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{170}
+	return file_orrery_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *RunAttempt) GetTerm() uint64 {
@@ -18401,7 +18470,7 @@ type ExpectCalls struct {
 
 func (x *ExpectCalls) Reset() {
 	*x = ExpectCalls{}
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18413,7 +18482,7 @@ func (x *ExpectCalls) String() string {
 func (*ExpectCalls) ProtoMessage() {}
 
 func (x *ExpectCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18426,7 +18495,7 @@ func (x *ExpectCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectCalls.ProtoReflect.Descriptor instead.
 func (*ExpectCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{171}
+	return file_orrery_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *ExpectCalls) GetTerm() uint64 {
@@ -18477,7 +18546,7 @@ type ExpectedCalls struct {
 
 func (x *ExpectedCalls) Reset() {
 	*x = ExpectedCalls{}
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18489,7 +18558,7 @@ func (x *ExpectedCalls) String() string {
 func (*ExpectedCalls) ProtoMessage() {}
 
 func (x *ExpectedCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18502,7 +18571,7 @@ func (x *ExpectedCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedCalls.ProtoReflect.Descriptor instead.
 func (*ExpectedCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{172}
+	return file_orrery_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *ExpectedCalls) GetExecutor() string {
@@ -18545,7 +18614,7 @@ type Confinement struct {
 
 func (x *Confinement) Reset() {
 	*x = Confinement{}
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18557,7 +18626,7 @@ func (x *Confinement) String() string {
 func (*Confinement) ProtoMessage() {}
 
 func (x *Confinement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18570,7 +18639,7 @@ func (x *Confinement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Confinement.ProtoReflect.Descriptor instead.
 func (*Confinement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{173}
+	return file_orrery_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *Confinement) GetScope() string {
@@ -18608,7 +18677,7 @@ type AttemptStarted struct {
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18620,7 +18689,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18633,7 +18702,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{174}
+	return file_orrery_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -18687,7 +18756,7 @@ type AttemptRefused struct {
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18699,7 +18768,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18712,7 +18781,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{175}
+	return file_orrery_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -18770,7 +18839,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18782,7 +18851,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18795,7 +18864,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{176}
+	return file_orrery_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -18839,7 +18908,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18851,7 +18920,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18864,7 +18933,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{177}
+	return file_orrery_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -18903,7 +18972,7 @@ type AttemptDone struct {
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18915,7 +18984,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18928,7 +18997,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{178}
+	return file_orrery_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -18983,7 +19052,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18995,7 +19064,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19008,7 +19077,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{179}
+	return file_orrery_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -19036,7 +19105,7 @@ type ClientRequest struct {
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19048,7 +19117,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19061,7 +19130,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{180}
+	return file_orrery_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -19124,7 +19193,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19136,7 +19205,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19149,7 +19218,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{181}
+	return file_orrery_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -19258,7 +19327,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19270,7 +19339,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19283,7 +19352,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{182}
+	return file_orrery_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *Request) GetRequestId() string {
@@ -20365,7 +20434,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20377,7 +20446,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20390,7 +20459,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{183}
+	return file_orrery_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *ListTokensRequest) GetConsistent() bool {
@@ -20419,7 +20488,7 @@ type IdentifyRequest struct {
 
 func (x *IdentifyRequest) Reset() {
 	*x = IdentifyRequest{}
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20431,7 +20500,7 @@ func (x *IdentifyRequest) String() string {
 func (*IdentifyRequest) ProtoMessage() {}
 
 func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20444,7 +20513,7 @@ func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentifyRequest.ProtoReflect.Descriptor instead.
 func (*IdentifyRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{184}
+	return file_orrery_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *IdentifyRequest) GetConsistent() bool {
@@ -20477,7 +20546,7 @@ type TrialRequest struct {
 
 func (x *TrialRequest) Reset() {
 	*x = TrialRequest{}
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20489,7 +20558,7 @@ func (x *TrialRequest) String() string {
 func (*TrialRequest) ProtoMessage() {}
 
 func (x *TrialRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20502,7 +20571,7 @@ func (x *TrialRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialRequest.ProtoReflect.Descriptor instead.
 func (*TrialRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{185}
+	return file_orrery_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *TrialRequest) GetJobsAdded() map[string]int64 {
@@ -20567,7 +20636,7 @@ type Objection struct {
 
 func (x *Objection) Reset() {
 	*x = Objection{}
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20579,7 +20648,7 @@ func (x *Objection) String() string {
 func (*Objection) ProtoMessage() {}
 
 func (x *Objection) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20592,7 +20661,7 @@ func (x *Objection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Objection.ProtoReflect.Descriptor instead.
 func (*Objection) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{186}
+	return file_orrery_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *Objection) GetKind() string {
@@ -20634,7 +20703,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20646,7 +20715,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20659,7 +20728,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{187}
+	return file_orrery_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *Detach) GetJob() string {
@@ -20693,7 +20762,7 @@ type RenameJob struct {
 
 func (x *RenameJob) Reset() {
 	*x = RenameJob{}
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20705,7 +20774,7 @@ func (x *RenameJob) String() string {
 func (*RenameJob) ProtoMessage() {}
 
 func (x *RenameJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20718,7 +20787,7 @@ func (x *RenameJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJob.ProtoReflect.Descriptor instead.
 func (*RenameJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{188}
+	return file_orrery_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *RenameJob) GetJob() string {
@@ -20788,7 +20857,7 @@ type RenameJobRequest struct {
 
 func (x *RenameJobRequest) Reset() {
 	*x = RenameJobRequest{}
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20800,7 +20869,7 @@ func (x *RenameJobRequest) String() string {
 func (*RenameJobRequest) ProtoMessage() {}
 
 func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20813,7 +20882,7 @@ func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJobRequest.ProtoReflect.Descriptor instead.
 func (*RenameJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{189}
+	return file_orrery_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *RenameJobRequest) GetName() string {
@@ -20851,7 +20920,7 @@ type Pipeline struct {
 
 func (x *Pipeline) Reset() {
 	*x = Pipeline{}
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20863,7 +20932,7 @@ func (x *Pipeline) String() string {
 func (*Pipeline) ProtoMessage() {}
 
 func (x *Pipeline) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20876,7 +20945,7 @@ func (x *Pipeline) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pipeline.ProtoReflect.Descriptor instead.
 func (*Pipeline) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{190}
+	return file_orrery_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *Pipeline) GetName() string {
@@ -20926,7 +20995,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20938,7 +21007,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20951,7 +21020,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{191}
+	return file_orrery_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -20987,7 +21056,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20999,7 +21068,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21012,7 +21081,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{192}
+	return file_orrery_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -21043,7 +21112,7 @@ type PutJobRequest struct {
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21055,7 +21124,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21068,7 +21137,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{193}
+	return file_orrery_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -21123,7 +21192,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21135,7 +21204,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21148,7 +21217,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{194}
+	return file_orrery_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *JobRequest) GetName() string {
@@ -21179,7 +21248,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21191,7 +21260,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21204,7 +21273,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{195}
+	return file_orrery_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -21247,7 +21316,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21259,7 +21328,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21272,7 +21341,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{196}
+	return file_orrery_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *RunRequest) GetName() string {
@@ -21312,7 +21381,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21324,7 +21393,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21337,7 +21406,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{197}
+	return file_orrery_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -21358,7 +21427,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21370,7 +21439,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21383,7 +21452,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{198}
+	return file_orrery_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -21429,7 +21498,7 @@ type StartBackfillRequest struct {
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21441,7 +21510,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21454,7 +21523,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{199}
+	return file_orrery_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -21560,7 +21629,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21572,7 +21641,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21585,7 +21654,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{200}
+	return file_orrery_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -21622,7 +21691,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21634,7 +21703,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21647,7 +21716,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{201}
+	return file_orrery_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -21681,7 +21750,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21693,7 +21762,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21706,7 +21775,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{202}
+	return file_orrery_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -21734,7 +21803,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21746,7 +21815,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21759,7 +21828,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{203}
+	return file_orrery_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -21787,7 +21856,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21799,7 +21868,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21812,7 +21881,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{204}
+	return file_orrery_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -21851,7 +21920,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21863,7 +21932,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21876,7 +21945,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{205}
+	return file_orrery_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
@@ -21939,7 +22008,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21951,7 +22020,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21964,7 +22033,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{206}
+	return file_orrery_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -22010,7 +22079,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22022,7 +22091,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22035,7 +22104,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{207}
+	return file_orrery_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -22191,7 +22260,7 @@ type ListPart struct {
 
 func (x *ListPart) Reset() {
 	*x = ListPart{}
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22203,7 +22272,7 @@ func (x *ListPart) String() string {
 func (*ListPart) ProtoMessage() {}
 
 func (x *ListPart) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22216,7 +22285,7 @@ func (x *ListPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPart.ProtoReflect.Descriptor instead.
 func (*ListPart) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{208}
+	return file_orrery_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *ListPart) GetFollowing() uint64 {
@@ -22250,7 +22319,7 @@ type ListRest struct {
 
 func (x *ListRest) Reset() {
 	*x = ListRest{}
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22262,7 +22331,7 @@ func (x *ListRest) String() string {
 func (*ListRest) ProtoMessage() {}
 
 func (x *ListRest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22275,7 +22344,7 @@ func (x *ListRest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRest.ProtoReflect.Descriptor instead.
 func (*ListRest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{209}
+	return file_orrery_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *ListRest) GetIds() []uint64 {
@@ -22305,7 +22374,7 @@ type ListPosition struct {
 
 func (x *ListPosition) Reset() {
 	*x = ListPosition{}
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22317,7 +22386,7 @@ func (x *ListPosition) String() string {
 func (*ListPosition) ProtoMessage() {}
 
 func (x *ListPosition) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22330,7 +22399,7 @@ func (x *ListPosition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPosition.ProtoReflect.Descriptor instead.
 func (*ListPosition) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{210}
+	return file_orrery_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *ListPosition) GetNumber() int64 {
@@ -22376,7 +22445,7 @@ type SchedulesRequest struct {
 
 func (x *SchedulesRequest) Reset() {
 	*x = SchedulesRequest{}
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22388,7 +22457,7 @@ func (x *SchedulesRequest) String() string {
 func (*SchedulesRequest) ProtoMessage() {}
 
 func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22401,7 +22470,7 @@ func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{211}
+	return file_orrery_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *SchedulesRequest) GetConsistent() bool {
@@ -22458,7 +22527,7 @@ type ScheduleGroup struct {
 
 func (x *ScheduleGroup) Reset() {
 	*x = ScheduleGroup{}
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22470,7 +22539,7 @@ func (x *ScheduleGroup) String() string {
 func (*ScheduleGroup) ProtoMessage() {}
 
 func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22483,7 +22552,7 @@ func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleGroup.ProtoReflect.Descriptor instead.
 func (*ScheduleGroup) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{212}
+	return file_orrery_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *ScheduleGroup) GetExample() *JobRecord {
@@ -22527,7 +22596,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22539,7 +22608,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22552,7 +22621,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{213}
+	return file_orrery_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -22587,7 +22656,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22599,7 +22668,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22612,7 +22681,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{214}
+	return file_orrery_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -22641,7 +22710,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22653,7 +22722,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22666,7 +22735,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{215}
+	return file_orrery_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -22702,7 +22771,7 @@ type HistoryCut struct {
 
 func (x *HistoryCut) Reset() {
 	*x = HistoryCut{}
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22714,7 +22783,7 @@ func (x *HistoryCut) String() string {
 func (*HistoryCut) ProtoMessage() {}
 
 func (x *HistoryCut) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22727,7 +22796,7 @@ func (x *HistoryCut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCut.ProtoReflect.Descriptor instead.
 func (*HistoryCut) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{216}
+	return file_orrery_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *HistoryCut) GetNotableNs() int64 {
@@ -22782,7 +22851,7 @@ type ListExecutionsRequest struct {
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[217]
+	mi := &file_orrery_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22794,7 +22863,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[217]
+	mi := &file_orrery_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22807,7 +22876,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{217}
+	return file_orrery_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -22984,7 +23053,7 @@ type ListSecretsRequest struct {
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[218]
+	mi := &file_orrery_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22996,7 +23065,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[218]
+	mi := &file_orrery_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23009,7 +23078,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{218}
+	return file_orrery_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -23061,7 +23130,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[219]
+	mi := &file_orrery_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23073,7 +23142,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[219]
+	mi := &file_orrery_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23086,7 +23155,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{219}
+	return file_orrery_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -23150,7 +23219,7 @@ type BookRequest struct {
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_orrery_proto_msgTypes[220]
+	mi := &file_orrery_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23162,7 +23231,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[220]
+	mi := &file_orrery_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23175,7 +23244,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{220}
+	return file_orrery_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *BookRequest) GetName() string {
@@ -23304,7 +23373,7 @@ type PingRequest struct {
 
 func (x *PingRequest) Reset() {
 	*x = PingRequest{}
-	mi := &file_orrery_proto_msgTypes[221]
+	mi := &file_orrery_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23316,7 +23385,7 @@ func (x *PingRequest) String() string {
 func (*PingRequest) ProtoMessage() {}
 
 func (x *PingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[221]
+	mi := &file_orrery_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23329,7 +23398,7 @@ func (x *PingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingRequest.ProtoReflect.Descriptor instead.
 func (*PingRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{221}
+	return file_orrery_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *PingRequest) GetName() string {
@@ -23450,7 +23519,7 @@ type ListBookingsRequest struct {
 
 func (x *ListBookingsRequest) Reset() {
 	*x = ListBookingsRequest{}
-	mi := &file_orrery_proto_msgTypes[222]
+	mi := &file_orrery_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23462,7 +23531,7 @@ func (x *ListBookingsRequest) String() string {
 func (*ListBookingsRequest) ProtoMessage() {}
 
 func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[222]
+	mi := &file_orrery_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23475,7 +23544,7 @@ func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBookingsRequest.ProtoReflect.Descriptor instead.
 func (*ListBookingsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{222}
+	return file_orrery_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *ListBookingsRequest) GetConsistent() bool {
@@ -23568,7 +23637,7 @@ type ResourceUseRequest struct {
 
 func (x *ResourceUseRequest) Reset() {
 	*x = ResourceUseRequest{}
-	mi := &file_orrery_proto_msgTypes[223]
+	mi := &file_orrery_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23580,7 +23649,7 @@ func (x *ResourceUseRequest) String() string {
 func (*ResourceUseRequest) ProtoMessage() {}
 
 func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[223]
+	mi := &file_orrery_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23593,7 +23662,7 @@ func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUseRequest.ProtoReflect.Descriptor instead.
 func (*ResourceUseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{223}
+	return file_orrery_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *ResourceUseRequest) GetConsistent() bool {
@@ -23643,7 +23712,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[224]
+	mi := &file_orrery_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23655,7 +23724,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[224]
+	mi := &file_orrery_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23668,7 +23737,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{224}
+	return file_orrery_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -23751,7 +23820,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[225]
+	mi := &file_orrery_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23763,7 +23832,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[225]
+	mi := &file_orrery_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23776,7 +23845,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{225}
+	return file_orrery_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -23852,7 +23921,7 @@ type Response struct {
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[226]
+	mi := &file_orrery_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23864,7 +23933,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[226]
+	mi := &file_orrery_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23877,7 +23946,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{226}
+	return file_orrery_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -24254,7 +24323,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[227]
+	mi := &file_orrery_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24266,7 +24335,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[227]
+	mi := &file_orrery_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24279,7 +24348,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{227}
+	return file_orrery_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -24350,7 +24419,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[228]
+	mi := &file_orrery_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24362,7 +24431,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[228]
+	mi := &file_orrery_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24375,7 +24444,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{228}
+	return file_orrery_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -24415,7 +24484,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[229]
+	mi := &file_orrery_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24427,7 +24496,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[229]
+	mi := &file_orrery_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24440,7 +24509,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{229}
+	return file_orrery_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *Run) GetId() uint64 {
@@ -24517,7 +24586,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[230]
+	mi := &file_orrery_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24529,7 +24598,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[230]
+	mi := &file_orrery_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24542,7 +24611,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{230}
+	return file_orrery_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -24675,7 +24744,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[231]
+	mi := &file_orrery_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24687,7 +24756,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[231]
+	mi := &file_orrery_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24700,7 +24769,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{231}
+	return file_orrery_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -24735,7 +24804,7 @@ type SecretView struct {
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[232]
+	mi := &file_orrery_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24747,7 +24816,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[232]
+	mi := &file_orrery_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24760,7 +24829,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{232}
+	return file_orrery_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *SecretView) GetName() string {
@@ -24844,7 +24913,7 @@ type ResourceUse struct {
 
 func (x *ResourceUse) Reset() {
 	*x = ResourceUse{}
-	mi := &file_orrery_proto_msgTypes[233]
+	mi := &file_orrery_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24856,7 +24925,7 @@ func (x *ResourceUse) String() string {
 func (*ResourceUse) ProtoMessage() {}
 
 func (x *ResourceUse) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[233]
+	mi := &file_orrery_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24869,7 +24938,7 @@ func (x *ResourceUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUse.ProtoReflect.Descriptor instead.
 func (*ResourceUse) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{233}
+	return file_orrery_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *ResourceUse) GetName() string {
@@ -24950,7 +25019,7 @@ type Fill struct {
 
 func (x *Fill) Reset() {
 	*x = Fill{}
-	mi := &file_orrery_proto_msgTypes[234]
+	mi := &file_orrery_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24962,7 +25031,7 @@ func (x *Fill) String() string {
 func (*Fill) ProtoMessage() {}
 
 func (x *Fill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[234]
+	mi := &file_orrery_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24975,7 +25044,7 @@ func (x *Fill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fill.ProtoReflect.Descriptor instead.
 func (*Fill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{234}
+	return file_orrery_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *Fill) GetOf() string {
@@ -25033,7 +25102,7 @@ type ResourceUser struct {
 
 func (x *ResourceUser) Reset() {
 	*x = ResourceUser{}
-	mi := &file_orrery_proto_msgTypes[235]
+	mi := &file_orrery_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25045,7 +25114,7 @@ func (x *ResourceUser) String() string {
 func (*ResourceUser) ProtoMessage() {}
 
 func (x *ResourceUser) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[235]
+	mi := &file_orrery_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25058,7 +25127,7 @@ func (x *ResourceUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUser.ProtoReflect.Descriptor instead.
 func (*ResourceUser) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{235}
+	return file_orrery_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *ResourceUser) GetExecution() uint64 {
@@ -25112,7 +25181,7 @@ type TestHold struct {
 
 func (x *TestHold) Reset() {
 	*x = TestHold{}
-	mi := &file_orrery_proto_msgTypes[236]
+	mi := &file_orrery_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25124,7 +25193,7 @@ func (x *TestHold) String() string {
 func (*TestHold) ProtoMessage() {}
 
 func (x *TestHold) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[236]
+	mi := &file_orrery_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25137,7 +25206,7 @@ func (x *TestHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestHold.ProtoReflect.Descriptor instead.
 func (*TestHold) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{236}
+	return file_orrery_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *TestHold) GetId() string {
@@ -25205,7 +25274,7 @@ type HoldForTest struct {
 
 func (x *HoldForTest) Reset() {
 	*x = HoldForTest{}
-	mi := &file_orrery_proto_msgTypes[237]
+	mi := &file_orrery_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25217,7 +25286,7 @@ func (x *HoldForTest) String() string {
 func (*HoldForTest) ProtoMessage() {}
 
 func (x *HoldForTest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[237]
+	mi := &file_orrery_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25230,7 +25299,7 @@ func (x *HoldForTest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldForTest.ProtoReflect.Descriptor instead.
 func (*HoldForTest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{237}
+	return file_orrery_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *HoldForTest) GetStep() isHoldForTest_Step {
@@ -25320,7 +25389,7 @@ type ArchiveLocation struct {
 
 func (x *ArchiveLocation) Reset() {
 	*x = ArchiveLocation{}
-	mi := &file_orrery_proto_msgTypes[238]
+	mi := &file_orrery_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25332,7 +25401,7 @@ func (x *ArchiveLocation) String() string {
 func (*ArchiveLocation) ProtoMessage() {}
 
 func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[238]
+	mi := &file_orrery_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25345,7 +25414,7 @@ func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveLocation.ProtoReflect.Descriptor instead.
 func (*ArchiveLocation) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{238}
+	return file_orrery_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *ArchiveLocation) GetUrl() string {
@@ -25409,7 +25478,7 @@ type ArchiveIdentity struct {
 
 func (x *ArchiveIdentity) Reset() {
 	*x = ArchiveIdentity{}
-	mi := &file_orrery_proto_msgTypes[239]
+	mi := &file_orrery_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25421,7 +25490,7 @@ func (x *ArchiveIdentity) String() string {
 func (*ArchiveIdentity) ProtoMessage() {}
 
 func (x *ArchiveIdentity) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[239]
+	mi := &file_orrery_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25434,7 +25503,7 @@ func (x *ArchiveIdentity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveIdentity.ProtoReflect.Descriptor instead.
 func (*ArchiveIdentity) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{239}
+	return file_orrery_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *ArchiveIdentity) GetId() string {
@@ -25499,7 +25568,7 @@ type ArchiveState struct {
 
 func (x *ArchiveState) Reset() {
 	*x = ArchiveState{}
-	mi := &file_orrery_proto_msgTypes[240]
+	mi := &file_orrery_proto_msgTypes[241]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25511,7 +25580,7 @@ func (x *ArchiveState) String() string {
 func (*ArchiveState) ProtoMessage() {}
 
 func (x *ArchiveState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[240]
+	mi := &file_orrery_proto_msgTypes[241]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25524,7 +25593,7 @@ func (x *ArchiveState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveState.ProtoReflect.Descriptor instead.
 func (*ArchiveState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{240}
+	return file_orrery_proto_rawDescGZIP(), []int{241}
 }
 
 func (x *ArchiveState) GetLocation() *ArchiveLocation {
@@ -25765,7 +25834,7 @@ type UnsentOutput struct {
 
 func (x *UnsentOutput) Reset() {
 	*x = UnsentOutput{}
-	mi := &file_orrery_proto_msgTypes[241]
+	mi := &file_orrery_proto_msgTypes[242]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25777,7 +25846,7 @@ func (x *UnsentOutput) String() string {
 func (*UnsentOutput) ProtoMessage() {}
 
 func (x *UnsentOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[241]
+	mi := &file_orrery_proto_msgTypes[242]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25790,7 +25859,7 @@ func (x *UnsentOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnsentOutput.ProtoReflect.Descriptor instead.
 func (*UnsentOutput) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{241}
+	return file_orrery_proto_rawDescGZIP(), []int{242}
 }
 
 func (x *UnsentOutput) GetMember() string {
@@ -25841,7 +25910,7 @@ type HistoryCopy struct {
 
 func (x *HistoryCopy) Reset() {
 	*x = HistoryCopy{}
-	mi := &file_orrery_proto_msgTypes[242]
+	mi := &file_orrery_proto_msgTypes[243]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25853,7 +25922,7 @@ func (x *HistoryCopy) String() string {
 func (*HistoryCopy) ProtoMessage() {}
 
 func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[242]
+	mi := &file_orrery_proto_msgTypes[243]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25866,7 +25935,7 @@ func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCopy.ProtoReflect.Descriptor instead.
 func (*HistoryCopy) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{242}
+	return file_orrery_proto_rawDescGZIP(), []int{243}
 }
 
 func (x *HistoryCopy) GetNext() string {
@@ -25911,7 +25980,7 @@ type ArchiveRow struct {
 
 func (x *ArchiveRow) Reset() {
 	*x = ArchiveRow{}
-	mi := &file_orrery_proto_msgTypes[243]
+	mi := &file_orrery_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25923,7 +25992,7 @@ func (x *ArchiveRow) String() string {
 func (*ArchiveRow) ProtoMessage() {}
 
 func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[243]
+	mi := &file_orrery_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25936,7 +26005,7 @@ func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRow.ProtoReflect.Descriptor instead.
 func (*ArchiveRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{243}
+	return file_orrery_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *ArchiveRow) GetNumber() uint64 {
@@ -26049,7 +26118,7 @@ type ArchiveLink struct {
 
 func (x *ArchiveLink) Reset() {
 	*x = ArchiveLink{}
-	mi := &file_orrery_proto_msgTypes[244]
+	mi := &file_orrery_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -26061,7 +26130,7 @@ func (x *ArchiveLink) String() string {
 func (*ArchiveLink) ProtoMessage() {}
 
 func (x *ArchiveLink) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[244]
+	mi := &file_orrery_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -26074,7 +26143,7 @@ func (x *ArchiveLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveLink.ProtoReflect.Descriptor instead.
 func (*ArchiveLink) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{244}
+	return file_orrery_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *ArchiveLink) GetPrevious() string {
@@ -26109,7 +26178,7 @@ type ArchiveGap struct {
 
 func (x *ArchiveGap) Reset() {
 	*x = ArchiveGap{}
-	mi := &file_orrery_proto_msgTypes[245]
+	mi := &file_orrery_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -26121,7 +26190,7 @@ func (x *ArchiveGap) String() string {
 func (*ArchiveGap) ProtoMessage() {}
 
 func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[245]
+	mi := &file_orrery_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -26134,7 +26203,7 @@ func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveGap.ProtoReflect.Descriptor instead.
 func (*ArchiveGap) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{245}
+	return file_orrery_proto_rawDescGZIP(), []int{246}
 }
 
 func (x *ArchiveGap) GetExecutions() uint64 {
@@ -26213,7 +26282,7 @@ type FormerScope struct {
 
 func (x *FormerScope) Reset() {
 	*x = FormerScope{}
-	mi := &file_orrery_proto_msgTypes[246]
+	mi := &file_orrery_proto_msgTypes[247]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -26225,7 +26294,7 @@ func (x *FormerScope) String() string {
 func (*FormerScope) ProtoMessage() {}
 
 func (x *FormerScope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[246]
+	mi := &file_orrery_proto_msgTypes[247]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -26238,7 +26307,7 @@ func (x *FormerScope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerScope.ProtoReflect.Descriptor instead.
 func (*FormerScope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{246}
+	return file_orrery_proto_rawDescGZIP(), []int{247}
 }
 
 func (x *FormerScope) GetName() string {
@@ -26283,7 +26352,7 @@ type ArchiveFile struct {
 
 func (x *ArchiveFile) Reset() {
 	*x = ArchiveFile{}
-	mi := &file_orrery_proto_msgTypes[247]
+	mi := &file_orrery_proto_msgTypes[248]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -26295,7 +26364,7 @@ func (x *ArchiveFile) String() string {
 func (*ArchiveFile) ProtoMessage() {}
 
 func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[247]
+	mi := &file_orrery_proto_msgTypes[248]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -26308,7 +26377,7 @@ func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveFile.ProtoReflect.Descriptor instead.
 func (*ArchiveFile) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{247}
+	return file_orrery_proto_rawDescGZIP(), []int{248}
 }
 
 func (x *ArchiveFile) GetName() string {
@@ -26348,7 +26417,7 @@ type SetArchive struct {
 
 func (x *SetArchive) Reset() {
 	*x = SetArchive{}
-	mi := &file_orrery_proto_msgTypes[248]
+	mi := &file_orrery_proto_msgTypes[249]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -26360,7 +26429,7 @@ func (x *SetArchive) String() string {
 func (*SetArchive) ProtoMessage() {}
 
 func (x *SetArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[248]
+	mi := &file_orrery_proto_msgTypes[249]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -26373,7 +26442,7 @@ func (x *SetArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetArchive.ProtoReflect.Descriptor instead.
 func (*SetArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{248}
+	return file_orrery_proto_rawDescGZIP(), []int{249}
 }
 
 func (x *SetArchive) GetLocation() *ArchiveLocation {
@@ -26434,7 +26503,7 @@ type FlushArchive struct {
 
 func (x *FlushArchive) Reset() {
 	*x = FlushArchive{}
-	mi := &file_orrery_proto_msgTypes[249]
+	mi := &file_orrery_proto_msgTypes[250]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -26446,7 +26515,7 @@ func (x *FlushArchive) String() string {
 func (*FlushArchive) ProtoMessage() {}
 
 func (x *FlushArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[249]
+	mi := &file_orrery_proto_msgTypes[250]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -26459,7 +26528,7 @@ func (x *FlushArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushArchive.ProtoReflect.Descriptor instead.
 func (*FlushArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{249}
+	return file_orrery_proto_rawDescGZIP(), []int{250}
 }
 
 // CopyHistory copies the next part of the history from before the setting into the outbox.
@@ -26471,7 +26540,7 @@ type CopyHistory struct {
 
 func (x *CopyHistory) Reset() {
 	*x = CopyHistory{}
-	mi := &file_orrery_proto_msgTypes[250]
+	mi := &file_orrery_proto_msgTypes[251]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -26483,7 +26552,7 @@ func (x *CopyHistory) String() string {
 func (*CopyHistory) ProtoMessage() {}
 
 func (x *CopyHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[250]
+	mi := &file_orrery_proto_msgTypes[251]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -26496,7 +26565,7 @@ func (x *CopyHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyHistory.ProtoReflect.Descriptor instead.
 func (*CopyHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{250}
+	return file_orrery_proto_rawDescGZIP(), []int{251}
 }
 
 // Seal makes the oldest rows of the outbox a file, unless one is sealed already.
@@ -26508,7 +26577,7 @@ type Seal struct {
 
 func (x *Seal) Reset() {
 	*x = Seal{}
-	mi := &file_orrery_proto_msgTypes[251]
+	mi := &file_orrery_proto_msgTypes[252]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -26520,7 +26589,7 @@ func (x *Seal) String() string {
 func (*Seal) ProtoMessage() {}
 
 func (x *Seal) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[251]
+	mi := &file_orrery_proto_msgTypes[252]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -26533,7 +26602,7 @@ func (x *Seal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seal.ProtoReflect.Descriptor instead.
 func (*Seal) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{251}
+	return file_orrery_proto_rawDescGZIP(), []int{252}
 }
 
 // Archived reports the result of writing the sealed file. Success drops its rows.
@@ -26549,7 +26618,7 @@ type Archived struct {
 
 func (x *Archived) Reset() {
 	*x = Archived{}
-	mi := &file_orrery_proto_msgTypes[252]
+	mi := &file_orrery_proto_msgTypes[253]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -26561,7 +26630,7 @@ func (x *Archived) String() string {
 func (*Archived) ProtoMessage() {}
 
 func (x *Archived) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[252]
+	mi := &file_orrery_proto_msgTypes[253]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -26574,7 +26643,7 @@ func (x *Archived) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Archived.ProtoReflect.Descriptor instead.
 func (*Archived) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{252}
+	return file_orrery_proto_rawDescGZIP(), []int{253}
 }
 
 func (x *Archived) GetName() string {
@@ -26623,7 +26692,7 @@ type ListArchiveRowsRequest struct {
 
 func (x *ListArchiveRowsRequest) Reset() {
 	*x = ListArchiveRowsRequest{}
-	mi := &file_orrery_proto_msgTypes[253]
+	mi := &file_orrery_proto_msgTypes[254]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -26635,7 +26704,7 @@ func (x *ListArchiveRowsRequest) String() string {
 func (*ListArchiveRowsRequest) ProtoMessage() {}
 
 func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[253]
+	mi := &file_orrery_proto_msgTypes[254]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -26648,7 +26717,7 @@ func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListArchiveRowsRequest.ProtoReflect.Descriptor instead.
 func (*ListArchiveRowsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{253}
+	return file_orrery_proto_rawDescGZIP(), []int{254}
 }
 
 func (x *ListArchiveRowsRequest) GetConsistent() bool {
@@ -26728,7 +26797,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[254]
+	mi := &file_orrery_proto_msgTypes[255]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -26740,7 +26809,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[254]
+	mi := &file_orrery_proto_msgTypes[255]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -26753,7 +26822,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{254}
+	return file_orrery_proto_rawDescGZIP(), []int{255}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -26805,7 +26874,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[255]
+	mi := &file_orrery_proto_msgTypes[256]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -26817,7 +26886,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[255]
+	mi := &file_orrery_proto_msgTypes[256]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -26830,7 +26899,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{255}
+	return file_orrery_proto_rawDescGZIP(), []int{256}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -26880,7 +26949,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[256]
+	mi := &file_orrery_proto_msgTypes[257]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -26892,7 +26961,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[256]
+	mi := &file_orrery_proto_msgTypes[257]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -26905,7 +26974,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{256}
+	return file_orrery_proto_rawDescGZIP(), []int{257}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -26948,7 +27017,7 @@ type WorkerRecord struct {
 
 func (x *WorkerRecord) Reset() {
 	*x = WorkerRecord{}
-	mi := &file_orrery_proto_msgTypes[257]
+	mi := &file_orrery_proto_msgTypes[258]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -26960,7 +27029,7 @@ func (x *WorkerRecord) String() string {
 func (*WorkerRecord) ProtoMessage() {}
 
 func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[257]
+	mi := &file_orrery_proto_msgTypes[258]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -26973,7 +27042,7 @@ func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRecord.ProtoReflect.Descriptor instead.
 func (*WorkerRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{257}
+	return file_orrery_proto_rawDescGZIP(), []int{258}
 }
 
 func (x *WorkerRecord) GetAdmission() uint64 {
@@ -27109,7 +27178,7 @@ type WorkerCopy struct {
 
 func (x *WorkerCopy) Reset() {
 	*x = WorkerCopy{}
-	mi := &file_orrery_proto_msgTypes[258]
+	mi := &file_orrery_proto_msgTypes[259]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -27121,7 +27190,7 @@ func (x *WorkerCopy) String() string {
 func (*WorkerCopy) ProtoMessage() {}
 
 func (x *WorkerCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[258]
+	mi := &file_orrery_proto_msgTypes[259]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -27134,7 +27203,7 @@ func (x *WorkerCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerCopy.ProtoReflect.Descriptor instead.
 func (*WorkerCopy) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{258}
+	return file_orrery_proto_rawDescGZIP(), []int{259}
 }
 
 func (x *WorkerCopy) GetName() string {
@@ -27189,7 +27258,7 @@ type WriteWorker struct {
 
 func (x *WriteWorker) Reset() {
 	*x = WriteWorker{}
-	mi := &file_orrery_proto_msgTypes[259]
+	mi := &file_orrery_proto_msgTypes[260]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -27201,7 +27270,7 @@ func (x *WriteWorker) String() string {
 func (*WriteWorker) ProtoMessage() {}
 
 func (x *WriteWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[259]
+	mi := &file_orrery_proto_msgTypes[260]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -27214,7 +27283,7 @@ func (x *WriteWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteWorker.ProtoReflect.Descriptor instead.
 func (*WriteWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{259}
+	return file_orrery_proto_rawDescGZIP(), []int{260}
 }
 
 func (x *WriteWorker) GetChange() isWriteWorker_Change {
@@ -27329,7 +27398,7 @@ type WorkerRef struct {
 
 func (x *WorkerRef) Reset() {
 	*x = WorkerRef{}
-	mi := &file_orrery_proto_msgTypes[260]
+	mi := &file_orrery_proto_msgTypes[261]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -27341,7 +27410,7 @@ func (x *WorkerRef) String() string {
 func (*WorkerRef) ProtoMessage() {}
 
 func (x *WorkerRef) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[260]
+	mi := &file_orrery_proto_msgTypes[261]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -27354,7 +27423,7 @@ func (x *WorkerRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRef.ProtoReflect.Descriptor instead.
 func (*WorkerRef) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{260}
+	return file_orrery_proto_rawDescGZIP(), []int{261}
 }
 
 func (x *WorkerRef) GetName() string {
@@ -27388,7 +27457,7 @@ type SeenWorkers struct {
 
 func (x *SeenWorkers) Reset() {
 	*x = SeenWorkers{}
-	mi := &file_orrery_proto_msgTypes[261]
+	mi := &file_orrery_proto_msgTypes[262]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -27400,7 +27469,7 @@ func (x *SeenWorkers) String() string {
 func (*SeenWorkers) ProtoMessage() {}
 
 func (x *SeenWorkers) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[261]
+	mi := &file_orrery_proto_msgTypes[262]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -27413,7 +27482,7 @@ func (x *SeenWorkers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenWorkers.ProtoReflect.Descriptor instead.
 func (*SeenWorkers) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{261}
+	return file_orrery_proto_rawDescGZIP(), []int{262}
 }
 
 func (x *SeenWorkers) GetWorkers() []*SeenWorker {
@@ -27437,7 +27506,7 @@ type SeenWorker struct {
 
 func (x *SeenWorker) Reset() {
 	*x = SeenWorker{}
-	mi := &file_orrery_proto_msgTypes[262]
+	mi := &file_orrery_proto_msgTypes[263]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -27449,7 +27518,7 @@ func (x *SeenWorker) String() string {
 func (*SeenWorker) ProtoMessage() {}
 
 func (x *SeenWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[262]
+	mi := &file_orrery_proto_msgTypes[263]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -27462,7 +27531,7 @@ func (x *SeenWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenWorker.ProtoReflect.Descriptor instead.
 func (*SeenWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{262}
+	return file_orrery_proto_rawDescGZIP(), []int{263}
 }
 
 func (x *SeenWorker) GetName() string {
@@ -27519,7 +27588,7 @@ type ChangeWorker struct {
 
 func (x *ChangeWorker) Reset() {
 	*x = ChangeWorker{}
-	mi := &file_orrery_proto_msgTypes[263]
+	mi := &file_orrery_proto_msgTypes[264]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -27531,7 +27600,7 @@ func (x *ChangeWorker) String() string {
 func (*ChangeWorker) ProtoMessage() {}
 
 func (x *ChangeWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[263]
+	mi := &file_orrery_proto_msgTypes[264]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -27544,7 +27613,7 @@ func (x *ChangeWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeWorker.ProtoReflect.Descriptor instead.
 func (*ChangeWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{263}
+	return file_orrery_proto_rawDescGZIP(), []int{264}
 }
 
 func (x *ChangeWorker) GetName() string {
@@ -27579,7 +27648,7 @@ type AdmitWorker struct {
 
 func (x *AdmitWorker) Reset() {
 	*x = AdmitWorker{}
-	mi := &file_orrery_proto_msgTypes[264]
+	mi := &file_orrery_proto_msgTypes[265]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -27591,7 +27660,7 @@ func (x *AdmitWorker) String() string {
 func (*AdmitWorker) ProtoMessage() {}
 
 func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[264]
+	mi := &file_orrery_proto_msgTypes[265]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -27604,7 +27673,7 @@ func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdmitWorker.ProtoReflect.Descriptor instead.
 func (*AdmitWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{264}
+	return file_orrery_proto_rawDescGZIP(), []int{265}
 }
 
 func (x *AdmitWorker) GetName() string {
@@ -27638,7 +27707,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_orrery_proto_msgTypes[265]
+	mi := &file_orrery_proto_msgTypes[266]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -27650,7 +27719,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[265]
+	mi := &file_orrery_proto_msgTypes[266]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -27663,7 +27732,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{265}
+	return file_orrery_proto_rawDescGZIP(), []int{266}
 }
 
 func (x *ListWorkersRequest) GetConsistent() bool {
@@ -28736,7 +28805,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05rules\x18\x98\x02 \x01(\rR\x05rules\x12 \n" +
 	"\vdates_moved\x18\x99\x02 \x01(\bR\n" +
 	"datesMoved\x12*\n" +
-	"\x06editor\x18\xe8\x02 \x01(\v2\x11.orrery.v1.AuthorR\x06editor\"\xf8\x16\n" +
+	"\x06editor\x18\xe8\x02 \x01(\v2\x11.orrery.v1.AuthorR\x06editor\"\xac\x17\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -28837,7 +28906,13 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06cpu_us\x18\xae\x03 \x01(\x04R\x05cpuUs\x12+\n" +
 	"\x11last_memory_bytes\x18\xaf\x03 \x01(\x03R\x0flastMemoryBytes\x12%\n" +
 	"\x0ereported_by_ns\x18\xd6\x03 \x01(\x03R\freportedByNs\x12'\n" +
-	"\x0fpromised_due_ns\x18\xd7\x03 \x01(\x03R\rpromisedDueNs\";\n" +
+	"\x0fpromised_due_ns\x18\xd7\x03 \x01(\x03R\rpromisedDueNs\x122\n" +
+	"\aby_hand\x18\xd8\x03 \x03(\v2\x18.orrery.v1.SuccessByHandR\x06byHand\"`\n" +
+	"\rSuccessByHand\x12\x1c\n" +
+	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x12\n" +
+	"\x04date\x18\x02 \x01(\x05R\x04date\x12\x1d\n" +
+	"\n" +
+	"created_ns\x18\x03 \x01(\x03R\tcreatedNs\";\n" +
 	"\n" +
 	"UsualItems\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\x17\n" +
@@ -30503,7 +30578,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 313)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 314)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                    // 0: orrery.v1.Job
 	(*CanaryStep)(nil),             // 1: orrery.v1.CanaryStep
@@ -30620,243 +30695,244 @@ var file_orrery_proto_goTypes = []any{
 	(*Accepted)(nil),               // 112: orrery.v1.Accepted
 	(*JobRecord)(nil),              // 113: orrery.v1.JobRecord
 	(*JobState)(nil),               // 114: orrery.v1.JobState
-	(*UsualItems)(nil),             // 115: orrery.v1.UsualItems
-	(*FormerName)(nil),             // 116: orrery.v1.FormerName
-	(*FiredSpan)(nil),              // 117: orrery.v1.FiredSpan
-	(*FinishCheck)(nil),            // 118: orrery.v1.FinishCheck
-	(*Forecast)(nil),               // 119: orrery.v1.Forecast
-	(*ForecastStep)(nil),           // 120: orrery.v1.ForecastStep
-	(*BackfillRecord)(nil),         // 121: orrery.v1.BackfillRecord
-	(*BackfillJob)(nil),            // 122: orrery.v1.BackfillJob
-	(*Spans)(nil),                  // 123: orrery.v1.Spans
-	(*ExecutionRecord)(nil),        // 124: orrery.v1.ExecutionRecord
-	(*Waiver)(nil),                 // 125: orrery.v1.Waiver
-	(*Item)(nil),                   // 126: orrery.v1.Item
-	(*ItemRow)(nil),                // 127: orrery.v1.ItemRow
-	(*ItemTable)(nil),              // 128: orrery.v1.ItemTable
-	(*Approval)(nil),               // 129: orrery.v1.Approval
-	(*Progress)(nil),               // 130: orrery.v1.Progress
-	(*Watch)(nil),                  // 131: orrery.v1.Watch
-	(*Parent)(nil),                 // 132: orrery.v1.Parent
-	(*SlotRecord)(nil),             // 133: orrery.v1.SlotRecord
-	(*AttemptRecord)(nil),          // 134: orrery.v1.AttemptRecord
-	(*OutboxRow)(nil),              // 135: orrery.v1.OutboxRow
-	(*TreeRecord)(nil),             // 136: orrery.v1.TreeRecord
-	(*Correction)(nil),             // 137: orrery.v1.Correction
-	(*RequestRecord)(nil),          // 138: orrery.v1.RequestRecord
-	(*Notification)(nil),           // 139: orrery.v1.Notification
-	(*Delivery)(nil),               // 140: orrery.v1.Delivery
-	(*DayCount)(nil),               // 141: orrery.v1.DayCount
-	(*SecretRecord)(nil),           // 142: orrery.v1.SecretRecord
-	(*TokenRecord)(nil),            // 143: orrery.v1.TokenRecord
-	(*Booking)(nil),                // 144: orrery.v1.Booking
-	(*Body)(nil),                   // 145: orrery.v1.Body
-	(*NamedRecord)(nil),            // 146: orrery.v1.NamedRecord
-	(*Catalog)(nil),                // 147: orrery.v1.Catalog
-	(*AuditRecord)(nil),            // 148: orrery.v1.AuditRecord
-	(*SnapshotHeader)(nil),         // 149: orrery.v1.SnapshotHeader
-	(*SnapshotChunk)(nil),          // 150: orrery.v1.SnapshotChunk
-	(*SnapshotTrailer)(nil),        // 151: orrery.v1.SnapshotTrailer
-	(*Event)(nil),                  // 152: orrery.v1.Event
-	(*Envelope)(nil),               // 153: orrery.v1.Envelope
-	(*Heartbeat)(nil),              // 154: orrery.v1.Heartbeat
-	(*HeldAttempt)(nil),            // 155: orrery.v1.HeldAttempt
-	(*HeartbeatGranted)(nil),       // 156: orrery.v1.HeartbeatGranted
-	(*Watches)(nil),                // 157: orrery.v1.Watches
-	(*AskHash)(nil),                // 158: orrery.v1.AskHash
-	(*HashKnown)(nil),              // 159: orrery.v1.HashKnown
-	(*WatchedTrigger)(nil),         // 160: orrery.v1.WatchedTrigger
-	(*FormerTrigger)(nil),          // 161: orrery.v1.FormerTrigger
-	(*NotLeader)(nil),              // 162: orrery.v1.NotLeader
-	(*LeaderKnown)(nil),            // 163: orrery.v1.LeaderKnown
-	(*AskLeader)(nil),              // 164: orrery.v1.AskLeader
-	(*CheckRoute)(nil),             // 165: orrery.v1.CheckRoute
-	(*AskLeases)(nil),              // 166: orrery.v1.AskLeases
-	(*LeasesLeft)(nil),             // 167: orrery.v1.LeasesLeft
-	(*OfferAttempts)(nil),          // 168: orrery.v1.OfferAttempts
-	(*OfferAccepted)(nil),          // 169: orrery.v1.OfferAccepted
-	(*RunAttempt)(nil),             // 170: orrery.v1.RunAttempt
-	(*ExpectCalls)(nil),            // 171: orrery.v1.ExpectCalls
-	(*ExpectedCalls)(nil),          // 172: orrery.v1.ExpectedCalls
-	(*Confinement)(nil),            // 173: orrery.v1.Confinement
-	(*AttemptStarted)(nil),         // 174: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),         // 175: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),          // 176: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),          // 177: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),            // 178: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),         // 179: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),          // 180: orrery.v1.ClientRequest
-	(*ClientReply)(nil),            // 181: orrery.v1.ClientReply
-	(*Request)(nil),                // 182: orrery.v1.Request
-	(*ListTokensRequest)(nil),      // 183: orrery.v1.ListTokensRequest
-	(*IdentifyRequest)(nil),        // 184: orrery.v1.IdentifyRequest
-	(*TrialRequest)(nil),           // 185: orrery.v1.TrialRequest
-	(*Objection)(nil),              // 186: orrery.v1.Objection
-	(*Detach)(nil),                 // 187: orrery.v1.Detach
-	(*RenameJob)(nil),              // 188: orrery.v1.RenameJob
-	(*RenameJobRequest)(nil),       // 189: orrery.v1.RenameJobRequest
-	(*Pipeline)(nil),               // 190: orrery.v1.Pipeline
-	(*WriteJobsRequest)(nil),       // 191: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),          // 192: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),          // 193: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),             // 194: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),          // 195: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),             // 196: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),    // 197: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),        // 198: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),   // 199: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),   // 200: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),        // 201: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),          // 202: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),           // 203: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),          // 204: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),          // 205: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),           // 206: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),        // 207: orrery.v1.ListJobsRequest
-	(*ListPart)(nil),               // 208: orrery.v1.ListPart
-	(*ListRest)(nil),               // 209: orrery.v1.ListRest
-	(*ListPosition)(nil),           // 210: orrery.v1.ListPosition
-	(*SchedulesRequest)(nil),       // 211: orrery.v1.SchedulesRequest
-	(*ScheduleGroup)(nil),          // 212: orrery.v1.ScheduleGroup
-	(*ListRunsRequest)(nil),        // 213: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),           // 214: orrery.v1.CountRequest
-	(*ChainRequest)(nil),           // 215: orrery.v1.ChainRequest
-	(*HistoryCut)(nil),             // 216: orrery.v1.HistoryCut
-	(*ListExecutionsRequest)(nil),  // 217: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),     // 218: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),       // 219: orrery.v1.ListNamedRequest
-	(*BookRequest)(nil),            // 220: orrery.v1.BookRequest
-	(*PingRequest)(nil),            // 221: orrery.v1.PingRequest
-	(*ListBookingsRequest)(nil),    // 222: orrery.v1.ListBookingsRequest
-	(*ResourceUseRequest)(nil),     // 223: orrery.v1.ResourceUseRequest
-	(*ListAuditRequest)(nil),       // 224: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),    // 225: orrery.v1.GetExecutionRequest
-	(*Response)(nil),               // 226: orrery.v1.Response
-	(*JobRuns)(nil),                // 227: orrery.v1.JobRuns
-	(*Streak)(nil),                 // 228: orrery.v1.Streak
-	(*Run)(nil),                    // 229: orrery.v1.Run
-	(*Count)(nil),                  // 230: orrery.v1.Count
-	(*ReadyJob)(nil),               // 231: orrery.v1.ReadyJob
-	(*SecretView)(nil),             // 232: orrery.v1.SecretView
-	(*ResourceUse)(nil),            // 233: orrery.v1.ResourceUse
-	(*Fill)(nil),                   // 234: orrery.v1.Fill
-	(*ResourceUser)(nil),           // 235: orrery.v1.ResourceUser
-	(*TestHold)(nil),               // 236: orrery.v1.TestHold
-	(*HoldForTest)(nil),            // 237: orrery.v1.HoldForTest
-	(*ArchiveLocation)(nil),        // 238: orrery.v1.ArchiveLocation
-	(*ArchiveIdentity)(nil),        // 239: orrery.v1.ArchiveIdentity
-	(*ArchiveState)(nil),           // 240: orrery.v1.ArchiveState
-	(*UnsentOutput)(nil),           // 241: orrery.v1.UnsentOutput
-	(*HistoryCopy)(nil),            // 242: orrery.v1.HistoryCopy
-	(*ArchiveRow)(nil),             // 243: orrery.v1.ArchiveRow
-	(*ArchiveLink)(nil),            // 244: orrery.v1.ArchiveLink
-	(*ArchiveGap)(nil),             // 245: orrery.v1.ArchiveGap
-	(*FormerScope)(nil),            // 246: orrery.v1.FormerScope
-	(*ArchiveFile)(nil),            // 247: orrery.v1.ArchiveFile
-	(*SetArchive)(nil),             // 248: orrery.v1.SetArchive
-	(*FlushArchive)(nil),           // 249: orrery.v1.FlushArchive
-	(*CopyHistory)(nil),            // 250: orrery.v1.CopyHistory
-	(*Seal)(nil),                   // 251: orrery.v1.Seal
-	(*Archived)(nil),               // 252: orrery.v1.Archived
-	(*ListArchiveRowsRequest)(nil), // 253: orrery.v1.ListArchiveRowsRequest
-	(*NamedView)(nil),              // 254: orrery.v1.NamedView
-	(*JobView)(nil),                // 255: orrery.v1.JobView
-	(*NotedAttempt)(nil),           // 256: orrery.v1.NotedAttempt
-	(*WorkerRecord)(nil),           // 257: orrery.v1.WorkerRecord
-	(*WorkerCopy)(nil),             // 258: orrery.v1.WorkerCopy
-	(*WriteWorker)(nil),            // 259: orrery.v1.WriteWorker
-	(*WorkerRef)(nil),              // 260: orrery.v1.WorkerRef
-	(*SeenWorkers)(nil),            // 261: orrery.v1.SeenWorkers
-	(*SeenWorker)(nil),             // 262: orrery.v1.SeenWorker
-	(*ChangeWorker)(nil),           // 263: orrery.v1.ChangeWorker
-	(*AdmitWorker)(nil),            // 264: orrery.v1.AdmitWorker
-	(*ListWorkersRequest)(nil),     // 265: orrery.v1.ListWorkersRequest
-	nil,                            // 266: orrery.v1.Job.TagsEntry
-	nil,                            // 267: orrery.v1.Job.MetadataEntry
-	nil,                            // 268: orrery.v1.Job.LabelsEntry
-	nil,                            // 269: orrery.v1.Job.ExecutorConfigEntry
-	nil,                            // 270: orrery.v1.Job.ProcessorsEntry
-	nil,                            // 271: orrery.v1.Job.ParamsEntry
-	nil,                            // 272: orrery.v1.Job.UsesEntry
-	nil,                            // 273: orrery.v1.Each.ParamsEntry
-	nil,                            // 274: orrery.v1.JobTrigger.OptionsEntry
-	nil,                            // 275: orrery.v1.Values.PlainEntry
-	nil,                            // 276: orrery.v1.Values.SealedEntry
-	nil,                            // 277: orrery.v1.Webhook.HeadersEntry
-	nil,                            // 278: orrery.v1.Processor.ConfigEntry
-	nil,                            // 279: orrery.v1.Scope.MembersEntry
-	nil,                            // 280: orrery.v1.Scope.QuotasEntry
-	nil,                            // 281: orrery.v1.Pause.MembersEntry
-	nil,                            // 282: orrery.v1.Result.ResultsEntry
-	nil,                            // 283: orrery.v1.Handed.SealedEntry
-	nil,                            // 284: orrery.v1.Repair.ResultsEntry
-	nil,                            // 285: orrery.v1.Repair.SealedEntry
-	nil,                            // 286: orrery.v1.Repair.LaterEntry
-	nil,                            // 287: orrery.v1.WorkRequest.ChangedEntry
-	nil,                            // 288: orrery.v1.Sighting.TagsEntry
-	nil,                            // 289: orrery.v1.AttentionRequest.SlotsEntry
-	nil,                            // 290: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                            // 291: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                            // 292: orrery.v1.ExecutionRecord.SealedResultsEntry
-	nil,                            // 293: orrery.v1.ExecutionRecord.OutputsEntry
-	nil,                            // 294: orrery.v1.Parent.ResultsEntry
-	nil,                            // 295: orrery.v1.Notification.SecretsEntry
-	nil,                            // 296: orrery.v1.TokenRecord.TagsEntry
-	nil,                            // 297: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                            // 298: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                            // 299: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                            // 300: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                            // 301: orrery.v1.LeasesLeft.LeftNsEntry
-	nil,                            // 302: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                            // 303: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                            // 304: orrery.v1.RunAttempt.SecretsEntry
-	nil,                            // 305: orrery.v1.ExpectedCalls.OptionsEntry
-	nil,                            // 306: orrery.v1.Confinement.MembersEntry
-	nil,                            // 307: orrery.v1.TrialRequest.JobsAddedEntry
-	nil,                            // 308: orrery.v1.Pipeline.ClaimsEntry
-	nil,                            // 309: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                            // 310: orrery.v1.ListJobsRequest.LabelsEntry
-	nil,                            // 311: orrery.v1.TestHold.UsesEntry
-	nil,                            // 312: orrery.v1.WorkerRecord.TagsEntry
+	(*SuccessByHand)(nil),          // 115: orrery.v1.SuccessByHand
+	(*UsualItems)(nil),             // 116: orrery.v1.UsualItems
+	(*FormerName)(nil),             // 117: orrery.v1.FormerName
+	(*FiredSpan)(nil),              // 118: orrery.v1.FiredSpan
+	(*FinishCheck)(nil),            // 119: orrery.v1.FinishCheck
+	(*Forecast)(nil),               // 120: orrery.v1.Forecast
+	(*ForecastStep)(nil),           // 121: orrery.v1.ForecastStep
+	(*BackfillRecord)(nil),         // 122: orrery.v1.BackfillRecord
+	(*BackfillJob)(nil),            // 123: orrery.v1.BackfillJob
+	(*Spans)(nil),                  // 124: orrery.v1.Spans
+	(*ExecutionRecord)(nil),        // 125: orrery.v1.ExecutionRecord
+	(*Waiver)(nil),                 // 126: orrery.v1.Waiver
+	(*Item)(nil),                   // 127: orrery.v1.Item
+	(*ItemRow)(nil),                // 128: orrery.v1.ItemRow
+	(*ItemTable)(nil),              // 129: orrery.v1.ItemTable
+	(*Approval)(nil),               // 130: orrery.v1.Approval
+	(*Progress)(nil),               // 131: orrery.v1.Progress
+	(*Watch)(nil),                  // 132: orrery.v1.Watch
+	(*Parent)(nil),                 // 133: orrery.v1.Parent
+	(*SlotRecord)(nil),             // 134: orrery.v1.SlotRecord
+	(*AttemptRecord)(nil),          // 135: orrery.v1.AttemptRecord
+	(*OutboxRow)(nil),              // 136: orrery.v1.OutboxRow
+	(*TreeRecord)(nil),             // 137: orrery.v1.TreeRecord
+	(*Correction)(nil),             // 138: orrery.v1.Correction
+	(*RequestRecord)(nil),          // 139: orrery.v1.RequestRecord
+	(*Notification)(nil),           // 140: orrery.v1.Notification
+	(*Delivery)(nil),               // 141: orrery.v1.Delivery
+	(*DayCount)(nil),               // 142: orrery.v1.DayCount
+	(*SecretRecord)(nil),           // 143: orrery.v1.SecretRecord
+	(*TokenRecord)(nil),            // 144: orrery.v1.TokenRecord
+	(*Booking)(nil),                // 145: orrery.v1.Booking
+	(*Body)(nil),                   // 146: orrery.v1.Body
+	(*NamedRecord)(nil),            // 147: orrery.v1.NamedRecord
+	(*Catalog)(nil),                // 148: orrery.v1.Catalog
+	(*AuditRecord)(nil),            // 149: orrery.v1.AuditRecord
+	(*SnapshotHeader)(nil),         // 150: orrery.v1.SnapshotHeader
+	(*SnapshotChunk)(nil),          // 151: orrery.v1.SnapshotChunk
+	(*SnapshotTrailer)(nil),        // 152: orrery.v1.SnapshotTrailer
+	(*Event)(nil),                  // 153: orrery.v1.Event
+	(*Envelope)(nil),               // 154: orrery.v1.Envelope
+	(*Heartbeat)(nil),              // 155: orrery.v1.Heartbeat
+	(*HeldAttempt)(nil),            // 156: orrery.v1.HeldAttempt
+	(*HeartbeatGranted)(nil),       // 157: orrery.v1.HeartbeatGranted
+	(*Watches)(nil),                // 158: orrery.v1.Watches
+	(*AskHash)(nil),                // 159: orrery.v1.AskHash
+	(*HashKnown)(nil),              // 160: orrery.v1.HashKnown
+	(*WatchedTrigger)(nil),         // 161: orrery.v1.WatchedTrigger
+	(*FormerTrigger)(nil),          // 162: orrery.v1.FormerTrigger
+	(*NotLeader)(nil),              // 163: orrery.v1.NotLeader
+	(*LeaderKnown)(nil),            // 164: orrery.v1.LeaderKnown
+	(*AskLeader)(nil),              // 165: orrery.v1.AskLeader
+	(*CheckRoute)(nil),             // 166: orrery.v1.CheckRoute
+	(*AskLeases)(nil),              // 167: orrery.v1.AskLeases
+	(*LeasesLeft)(nil),             // 168: orrery.v1.LeasesLeft
+	(*OfferAttempts)(nil),          // 169: orrery.v1.OfferAttempts
+	(*OfferAccepted)(nil),          // 170: orrery.v1.OfferAccepted
+	(*RunAttempt)(nil),             // 171: orrery.v1.RunAttempt
+	(*ExpectCalls)(nil),            // 172: orrery.v1.ExpectCalls
+	(*ExpectedCalls)(nil),          // 173: orrery.v1.ExpectedCalls
+	(*Confinement)(nil),            // 174: orrery.v1.Confinement
+	(*AttemptStarted)(nil),         // 175: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),         // 176: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),          // 177: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),          // 178: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),            // 179: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),         // 180: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),          // 181: orrery.v1.ClientRequest
+	(*ClientReply)(nil),            // 182: orrery.v1.ClientReply
+	(*Request)(nil),                // 183: orrery.v1.Request
+	(*ListTokensRequest)(nil),      // 184: orrery.v1.ListTokensRequest
+	(*IdentifyRequest)(nil),        // 185: orrery.v1.IdentifyRequest
+	(*TrialRequest)(nil),           // 186: orrery.v1.TrialRequest
+	(*Objection)(nil),              // 187: orrery.v1.Objection
+	(*Detach)(nil),                 // 188: orrery.v1.Detach
+	(*RenameJob)(nil),              // 189: orrery.v1.RenameJob
+	(*RenameJobRequest)(nil),       // 190: orrery.v1.RenameJobRequest
+	(*Pipeline)(nil),               // 191: orrery.v1.Pipeline
+	(*WriteJobsRequest)(nil),       // 192: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),          // 193: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),          // 194: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),             // 195: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),          // 196: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),             // 197: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),    // 198: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),        // 199: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),   // 200: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),   // 201: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),        // 202: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),          // 203: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),           // 204: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),          // 205: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),          // 206: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),           // 207: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),        // 208: orrery.v1.ListJobsRequest
+	(*ListPart)(nil),               // 209: orrery.v1.ListPart
+	(*ListRest)(nil),               // 210: orrery.v1.ListRest
+	(*ListPosition)(nil),           // 211: orrery.v1.ListPosition
+	(*SchedulesRequest)(nil),       // 212: orrery.v1.SchedulesRequest
+	(*ScheduleGroup)(nil),          // 213: orrery.v1.ScheduleGroup
+	(*ListRunsRequest)(nil),        // 214: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),           // 215: orrery.v1.CountRequest
+	(*ChainRequest)(nil),           // 216: orrery.v1.ChainRequest
+	(*HistoryCut)(nil),             // 217: orrery.v1.HistoryCut
+	(*ListExecutionsRequest)(nil),  // 218: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),     // 219: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),       // 220: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),            // 221: orrery.v1.BookRequest
+	(*PingRequest)(nil),            // 222: orrery.v1.PingRequest
+	(*ListBookingsRequest)(nil),    // 223: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),     // 224: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),       // 225: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),    // 226: orrery.v1.GetExecutionRequest
+	(*Response)(nil),               // 227: orrery.v1.Response
+	(*JobRuns)(nil),                // 228: orrery.v1.JobRuns
+	(*Streak)(nil),                 // 229: orrery.v1.Streak
+	(*Run)(nil),                    // 230: orrery.v1.Run
+	(*Count)(nil),                  // 231: orrery.v1.Count
+	(*ReadyJob)(nil),               // 232: orrery.v1.ReadyJob
+	(*SecretView)(nil),             // 233: orrery.v1.SecretView
+	(*ResourceUse)(nil),            // 234: orrery.v1.ResourceUse
+	(*Fill)(nil),                   // 235: orrery.v1.Fill
+	(*ResourceUser)(nil),           // 236: orrery.v1.ResourceUser
+	(*TestHold)(nil),               // 237: orrery.v1.TestHold
+	(*HoldForTest)(nil),            // 238: orrery.v1.HoldForTest
+	(*ArchiveLocation)(nil),        // 239: orrery.v1.ArchiveLocation
+	(*ArchiveIdentity)(nil),        // 240: orrery.v1.ArchiveIdentity
+	(*ArchiveState)(nil),           // 241: orrery.v1.ArchiveState
+	(*UnsentOutput)(nil),           // 242: orrery.v1.UnsentOutput
+	(*HistoryCopy)(nil),            // 243: orrery.v1.HistoryCopy
+	(*ArchiveRow)(nil),             // 244: orrery.v1.ArchiveRow
+	(*ArchiveLink)(nil),            // 245: orrery.v1.ArchiveLink
+	(*ArchiveGap)(nil),             // 246: orrery.v1.ArchiveGap
+	(*FormerScope)(nil),            // 247: orrery.v1.FormerScope
+	(*ArchiveFile)(nil),            // 248: orrery.v1.ArchiveFile
+	(*SetArchive)(nil),             // 249: orrery.v1.SetArchive
+	(*FlushArchive)(nil),           // 250: orrery.v1.FlushArchive
+	(*CopyHistory)(nil),            // 251: orrery.v1.CopyHistory
+	(*Seal)(nil),                   // 252: orrery.v1.Seal
+	(*Archived)(nil),               // 253: orrery.v1.Archived
+	(*ListArchiveRowsRequest)(nil), // 254: orrery.v1.ListArchiveRowsRequest
+	(*NamedView)(nil),              // 255: orrery.v1.NamedView
+	(*JobView)(nil),                // 256: orrery.v1.JobView
+	(*NotedAttempt)(nil),           // 257: orrery.v1.NotedAttempt
+	(*WorkerRecord)(nil),           // 258: orrery.v1.WorkerRecord
+	(*WorkerCopy)(nil),             // 259: orrery.v1.WorkerCopy
+	(*WriteWorker)(nil),            // 260: orrery.v1.WriteWorker
+	(*WorkerRef)(nil),              // 261: orrery.v1.WorkerRef
+	(*SeenWorkers)(nil),            // 262: orrery.v1.SeenWorkers
+	(*SeenWorker)(nil),             // 263: orrery.v1.SeenWorker
+	(*ChangeWorker)(nil),           // 264: orrery.v1.ChangeWorker
+	(*AdmitWorker)(nil),            // 265: orrery.v1.AdmitWorker
+	(*ListWorkersRequest)(nil),     // 266: orrery.v1.ListWorkersRequest
+	nil,                            // 267: orrery.v1.Job.TagsEntry
+	nil,                            // 268: orrery.v1.Job.MetadataEntry
+	nil,                            // 269: orrery.v1.Job.LabelsEntry
+	nil,                            // 270: orrery.v1.Job.ExecutorConfigEntry
+	nil,                            // 271: orrery.v1.Job.ProcessorsEntry
+	nil,                            // 272: orrery.v1.Job.ParamsEntry
+	nil,                            // 273: orrery.v1.Job.UsesEntry
+	nil,                            // 274: orrery.v1.Each.ParamsEntry
+	nil,                            // 275: orrery.v1.JobTrigger.OptionsEntry
+	nil,                            // 276: orrery.v1.Values.PlainEntry
+	nil,                            // 277: orrery.v1.Values.SealedEntry
+	nil,                            // 278: orrery.v1.Webhook.HeadersEntry
+	nil,                            // 279: orrery.v1.Processor.ConfigEntry
+	nil,                            // 280: orrery.v1.Scope.MembersEntry
+	nil,                            // 281: orrery.v1.Scope.QuotasEntry
+	nil,                            // 282: orrery.v1.Pause.MembersEntry
+	nil,                            // 283: orrery.v1.Result.ResultsEntry
+	nil,                            // 284: orrery.v1.Handed.SealedEntry
+	nil,                            // 285: orrery.v1.Repair.ResultsEntry
+	nil,                            // 286: orrery.v1.Repair.SealedEntry
+	nil,                            // 287: orrery.v1.Repair.LaterEntry
+	nil,                            // 288: orrery.v1.WorkRequest.ChangedEntry
+	nil,                            // 289: orrery.v1.Sighting.TagsEntry
+	nil,                            // 290: orrery.v1.AttentionRequest.SlotsEntry
+	nil,                            // 291: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                            // 292: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                            // 293: orrery.v1.ExecutionRecord.SealedResultsEntry
+	nil,                            // 294: orrery.v1.ExecutionRecord.OutputsEntry
+	nil,                            // 295: orrery.v1.Parent.ResultsEntry
+	nil,                            // 296: orrery.v1.Notification.SecretsEntry
+	nil,                            // 297: orrery.v1.TokenRecord.TagsEntry
+	nil,                            // 298: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                            // 299: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                            // 300: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                            // 301: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                            // 302: orrery.v1.LeasesLeft.LeftNsEntry
+	nil,                            // 303: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                            // 304: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                            // 305: orrery.v1.RunAttempt.SecretsEntry
+	nil,                            // 306: orrery.v1.ExpectedCalls.OptionsEntry
+	nil,                            // 307: orrery.v1.Confinement.MembersEntry
+	nil,                            // 308: orrery.v1.TrialRequest.JobsAddedEntry
+	nil,                            // 309: orrery.v1.Pipeline.ClaimsEntry
+	nil,                            // 310: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                            // 311: orrery.v1.ListJobsRequest.LabelsEntry
+	nil,                            // 312: orrery.v1.TestHold.UsesEntry
+	nil,                            // 313: orrery.v1.WorkerRecord.TagsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	266, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	267, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	268, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	267, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	268, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	269, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	9,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	10,  // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	269, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	270, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	270, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	271, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	11,  // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	8,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	10,  // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	271, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	272, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	5,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	272, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	273, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
 	3,   // 13: orrery.v1.Job.each:type_name -> orrery.v1.Each
 	1,   // 14: orrery.v1.Job.canary:type_name -> orrery.v1.CanaryStep
 	2,   // 15: orrery.v1.Job.approval:type_name -> orrery.v1.ApprovalRule
-	273, // 16: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
-	274, // 17: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	275, // 18: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	276, // 19: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	274, // 16: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
+	275, // 17: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	276, // 18: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	277, // 19: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	12,  // 20: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	12,  // 21: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	277, // 22: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	278, // 23: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	278, // 22: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	279, // 23: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
 	17,  // 24: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
 	15,  // 25: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	279, // 26: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	280, // 26: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
 	16,  // 27: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
-	190, // 28: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
-	280, // 29: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
+	191, // 28: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
+	281, // 29: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
 	8,   // 30: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	281, // 31: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	282, // 31: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
 	20,  // 32: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	282, // 33: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	283, // 33: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
 	24,  // 34: orrery.v1.Result.handed:type_name -> orrery.v1.Handed
 	22,  // 35: orrery.v1.Result.cost:type_name -> orrery.v1.Cost
-	283, // 36: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
+	284, // 36: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
 	27,  // 37: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
 	28,  // 38: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
 	29,  // 39: orrery.v1.Command.author:type_name -> orrery.v1.Author
@@ -30891,20 +30967,20 @@ var file_orrery_proto_depIdxs = []int32{
 	48,  // 68: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
 	98,  // 69: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
 	51,  // 70: orrery.v1.Command.ping:type_name -> orrery.v1.Ping
-	187, // 71: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
-	188, // 72: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
+	188, // 71: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
+	189, // 72: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
 	62,  // 73: orrery.v1.Command.mark_orphan:type_name -> orrery.v1.MarkOrphan
 	64,  // 74: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
 	82,  // 75: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
 	84,  // 76: orrery.v1.Command.release:type_name -> orrery.v1.Release
 	65,  // 77: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
-	248, // 78: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
-	249, // 79: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
-	250, // 80: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
-	251, // 81: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
-	252, // 82: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
-	259, // 83: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
-	237, // 84: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
+	249, // 78: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
+	250, // 79: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
+	251, // 80: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
+	252, // 81: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
+	253, // 82: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
+	260, // 83: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
+	238, // 84: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
 	53,  // 85: orrery.v1.Command.settle_held:type_name -> orrery.v1.SettleHeld
 	72,  // 86: orrery.v1.Command.dismiss:type_name -> orrery.v1.Dismiss
 	73,  // 87: orrery.v1.Command.stuck:type_name -> orrery.v1.Stuck
@@ -30941,17 +31017,17 @@ var file_orrery_proto_depIdxs = []int32{
 	6,   // 118: orrery.v1.Manual.values:type_name -> orrery.v1.Values
 	6,   // 119: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
 	45,  // 120: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	199, // 121: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	284, // 122: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	200, // 121: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	285, // 122: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
 	6,   // 123: orrery.v1.Repair.values:type_name -> orrery.v1.Values
-	285, // 124: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
-	286, // 125: orrery.v1.Repair.later:type_name -> orrery.v1.Repair.LaterEntry
-	124, // 126: orrery.v1.Repair.archived:type_name -> orrery.v1.ExecutionRecord
-	119, // 127: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
-	118, // 128: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	220, // 129: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	286, // 124: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
+	287, // 125: orrery.v1.Repair.later:type_name -> orrery.v1.Repair.LaterEntry
+	125, // 126: orrery.v1.Repair.archived:type_name -> orrery.v1.ExecutionRecord
+	120, // 127: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
+	119, // 128: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
+	221, // 129: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
 	31,  // 130: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	221, // 131: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	222, // 131: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
 	31,  // 132: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
 	19,  // 133: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
 	56,  // 134: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
@@ -30970,7 +31046,7 @@ var file_orrery_proto_depIdxs = []int32{
 	6,   // 147: orrery.v1.Undone.values:type_name -> orrery.v1.Values
 	48,  // 148: orrery.v1.WorkRequest.retry:type_name -> orrery.v1.Repair
 	44,  // 149: orrery.v1.WorkRequest.run:type_name -> orrery.v1.Manual
-	287, // 150: orrery.v1.WorkRequest.changed:type_name -> orrery.v1.WorkRequest.ChangedEntry
+	288, // 150: orrery.v1.WorkRequest.changed:type_name -> orrery.v1.WorkRequest.ChangedEntry
 	69,  // 151: orrery.v1.Standing.doubts:type_name -> orrery.v1.Doubt
 	7,   // 152: orrery.v1.Standing.dropped:type_name -> orrery.v1.Value
 	71,  // 153: orrery.v1.Standing.edited:type_name -> orrery.v1.EditedDefault
@@ -30980,14 +31056,14 @@ var file_orrery_proto_depIdxs = []int32{
 	78,  // 157: orrery.v1.AcknowledgeProblem.seen:type_name -> orrery.v1.Sighting
 	79,  // 158: orrery.v1.KnownProblem.acknowledgement:type_name -> orrery.v1.Acknowledgement
 	78,  // 159: orrery.v1.KnownProblem.sighting:type_name -> orrery.v1.Sighting
-	288, // 160: orrery.v1.Sighting.tags:type_name -> orrery.v1.Sighting.TagsEntry
-	289, // 161: orrery.v1.AttentionRequest.slots:type_name -> orrery.v1.AttentionRequest.SlotsEntry
-	228, // 162: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
-	119, // 163: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
+	289, // 160: orrery.v1.Sighting.tags:type_name -> orrery.v1.Sighting.TagsEntry
+	290, // 161: orrery.v1.AttentionRequest.slots:type_name -> orrery.v1.AttentionRequest.SlotsEntry
+	229, // 162: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
+	120, // 163: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
 	79,  // 164: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
 	66,  // 165: orrery.v1.Concern.undone:type_name -> orrery.v1.Undone
 	73,  // 166: orrery.v1.Concern.stuck:type_name -> orrery.v1.Stuck
-	129, // 167: orrery.v1.Concern.approval:type_name -> orrery.v1.Approval
+	130, // 167: orrery.v1.Concern.approval:type_name -> orrery.v1.Approval
 	68,  // 168: orrery.v1.Concern.standing:type_name -> orrery.v1.Standing
 	83,  // 169: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
 	88,  // 170: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
@@ -30998,321 +31074,322 @@ var file_orrery_proto_depIdxs = []int32{
 	94,  // 175: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
 	0,   // 176: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
 	31,  // 177: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
-	143, // 178: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
+	144, // 178: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
 	101, // 179: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
 	33,  // 180: orrery.v1.MovedDue.skip:type_name -> orrery.v1.MovedSkip
 	104, // 181: orrery.v1.Drained.settled:type_name -> orrery.v1.Settled
 	105, // 182: orrery.v1.RecordTold.open:type_name -> orrery.v1.Told
 	18,  // 183: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	240, // 184: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
-	216, // 185: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
-	216, // 186: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
-	236, // 187: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
+	241, // 184: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
+	217, // 185: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
+	217, // 186: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
+	237, // 187: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
 	109, // 188: orrery.v1.StateMeta.restored:type_name -> orrery.v1.Restored
 	91,  // 189: orrery.v1.StateMeta.configured:type_name -> orrery.v1.ConfiguredSettings
 	110, // 190: orrery.v1.Restored.unread:type_name -> orrery.v1.UnreadArchive
-	238, // 191: orrery.v1.UnreadArchive.location:type_name -> orrery.v1.ArchiveLocation
+	239, // 191: orrery.v1.UnreadArchive.location:type_name -> orrery.v1.ArchiveLocation
 	29,  // 192: orrery.v1.UnreadArchive.caller:type_name -> orrery.v1.Author
-	243, // 193: orrery.v1.Learn.rows:type_name -> orrery.v1.ArchiveRow
-	144, // 194: orrery.v1.Accepted.booking:type_name -> orrery.v1.Booking
-	124, // 195: orrery.v1.Accepted.execution:type_name -> orrery.v1.ExecutionRecord
+	244, // 193: orrery.v1.Learn.rows:type_name -> orrery.v1.ArchiveRow
+	145, // 194: orrery.v1.Accepted.booking:type_name -> orrery.v1.Booking
+	125, // 195: orrery.v1.Accepted.execution:type_name -> orrery.v1.ExecutionRecord
 	0,   // 196: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
 	29,  // 197: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	161, // 198: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
+	162, // 198: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
 	29,  // 199: orrery.v1.JobRecord.editor:type_name -> orrery.v1.Author
-	123, // 200: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	123, // 201: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	118, // 202: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	119, // 203: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	117, // 204: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
-	117, // 205: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
+	124, // 200: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	124, // 201: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	119, // 202: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	120, // 203: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	118, // 204: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
+	118, // 205: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
 	79,  // 206: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	216, // 207: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
-	116, // 208: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
-	115, // 209: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
+	217, // 207: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
+	117, // 208: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
+	116, // 209: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
 	73,  // 210: orrery.v1.JobState.stuck:type_name -> orrery.v1.Stuck
 	75,  // 211: orrery.v1.JobState.refused_calls:type_name -> orrery.v1.RefusedCalls
-	120, // 212: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	199, // 213: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	122, // 214: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	47,  // 215: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	29,  // 216: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	132, // 217: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	133, // 218: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	131, // 219: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	6,   // 220: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
-	6,   // 221: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
-	29,  // 222: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	290, // 223: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	291, // 224: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	23,  // 225: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
-	292, // 226: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
-	7,   // 227: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
-	130, // 228: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
-	126, // 229: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
-	125, // 230: orrery.v1.ExecutionRecord.waiver:type_name -> orrery.v1.Waiver
-	293, // 231: orrery.v1.ExecutionRecord.outputs:type_name -> orrery.v1.ExecutionRecord.OutputsEntry
-	127, // 232: orrery.v1.ExecutionRecord.others:type_name -> orrery.v1.ItemRow
-	129, // 233: orrery.v1.ExecutionRecord.approval:type_name -> orrery.v1.Approval
-	6,   // 234: orrery.v1.ExecutionRecord.shared_given:type_name -> orrery.v1.Values
-	127, // 235: orrery.v1.ExecutionRecord.done_elsewhere:type_name -> orrery.v1.ItemRow
-	126, // 236: orrery.v1.ExecutionRecord.lacking:type_name -> orrery.v1.Item
-	127, // 237: orrery.v1.Item.source:type_name -> orrery.v1.ItemRow
-	6,   // 238: orrery.v1.ItemRow.results:type_name -> orrery.v1.Values
-	127, // 239: orrery.v1.ItemTable.rows:type_name -> orrery.v1.ItemRow
-	2,   // 240: orrery.v1.Approval.rule:type_name -> orrery.v1.ApprovalRule
-	29,  // 241: orrery.v1.Approval.barred:type_name -> orrery.v1.Author
-	29,  // 242: orrery.v1.Approval.by:type_name -> orrery.v1.Author
-	22,  // 243: orrery.v1.Progress.cost:type_name -> orrery.v1.Cost
-	294, // 244: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	6,   // 245: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
-	128, // 246: orrery.v1.Parent.table:type_name -> orrery.v1.ItemTable
-	134, // 247: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	24,  // 248: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
-	126, // 249: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
-	22,  // 250: orrery.v1.SlotRecord.cost:type_name -> orrery.v1.Cost
-	21,  // 251: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	54,  // 252: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	132, // 253: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	6,   // 254: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	132, // 255: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	6,   // 256: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	124, // 257: orrery.v1.TreeRecord.forgotten:type_name -> orrery.v1.ExecutionRecord
-	137, // 258: orrery.v1.TreeRecord.corrections:type_name -> orrery.v1.Correction
-	29,  // 259: orrery.v1.TreeRecord.starters:type_name -> orrery.v1.Author
-	128, // 260: orrery.v1.TreeRecord.tables:type_name -> orrery.v1.ItemTable
-	137, // 261: orrery.v1.TreeRecord.given:type_name -> orrery.v1.Correction
-	6,   // 262: orrery.v1.Correction.values:type_name -> orrery.v1.Values
-	107, // 263: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	12,  // 264: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	124, // 265: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	295, // 266: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	119, // 267: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	73,  // 268: orrery.v1.Notification.stuck:type_name -> orrery.v1.Stuck
-	140, // 269: orrery.v1.Notification.delivery:type_name -> orrery.v1.Delivery
-	139, // 270: orrery.v1.Delivery.others:type_name -> orrery.v1.Notification
-	139, // 271: orrery.v1.Delivery.waiting:type_name -> orrery.v1.Notification
-	29,  // 272: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	29,  // 273: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	296, // 274: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
-	6,   // 275: orrery.v1.Booking.values:type_name -> orrery.v1.Values
-	29,  // 276: orrery.v1.Booking.author:type_name -> orrery.v1.Author
-	145, // 277: orrery.v1.Booking.body:type_name -> orrery.v1.Body
-	14,  // 278: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	29,  // 279: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	146, // 280: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	18,  // 281: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	29,  // 282: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	25,  // 283: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	236, // 284: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
-	155, // 285: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	297, // 286: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	298, // 287: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
-	25,  // 288: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	160, // 289: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
-	5,   // 290: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	299, // 291: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	300, // 292: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	161, // 293: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
-	173, // 294: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
-	5,   // 295: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	301, // 296: orrery.v1.LeasesLeft.left_ns:type_name -> orrery.v1.LeasesLeft.LeftNsEntry
-	25,  // 297: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	302, // 298: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	303, // 299: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	132, // 300: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	304, // 301: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	6,   // 302: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	173, // 303: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
-	23,  // 304: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
-	25,  // 305: orrery.v1.RunAttempt.lost_before:type_name -> orrery.v1.AttemptRef
-	172, // 306: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
-	305, // 307: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
-	173, // 308: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
-	306, // 309: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
-	25,  // 310: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 311: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 312: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 313: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 314: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 315: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	182, // 316: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	226, // 317: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	29,  // 318: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	193, // 319: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	194, // 320: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	195, // 321: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	196, // 322: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	202, // 323: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	203, // 324: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	90,  // 325: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	204, // 326: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	207, // 327: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	217, // 328: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	225, // 329: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	198, // 330: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	205, // 331: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	197, // 332: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	206, // 333: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	96,  // 334: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	97,  // 335: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	218, // 336: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	99,  // 337: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	224, // 338: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	207, // 339: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	213, // 340: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	214, // 341: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	215, // 342: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	191, // 343: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	192, // 344: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	34,  // 345: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	219, // 346: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	196, // 347: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	199, // 348: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	47,  // 349: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	200, // 350: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	201, // 351: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	220, // 352: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	52,  // 353: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	222, // 354: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	223, // 355: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	48,  // 356: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	98,  // 357: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	183, // 358: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	184, // 359: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	185, // 360: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
-	187, // 361: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
-	189, // 362: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
-	221, // 363: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	194, // 364: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
-	84,  // 365: orrery.v1.Request.release:type_name -> orrery.v1.Release
-	80,  // 366: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
-	65,  // 367: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
-	248, // 368: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
-	249, // 369: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
-	253, // 370: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
-	211, // 371: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
-	259, // 372: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
-	265, // 373: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
-	237, // 374: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
-	53,  // 375: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
-	72,  // 376: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
-	73,  // 377: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
-	74,  // 378: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
-	76,  // 379: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
-	85,  // 380: orrery.v1.Request.approve:type_name -> orrery.v1.Approve
-	196, // 381: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
-	202, // 382: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
-	48,  // 383: orrery.v1.Request.repair_items:type_name -> orrery.v1.Repair
-	67,  // 384: orrery.v1.Request.work:type_name -> orrery.v1.WorkRequest
-	111, // 385: orrery.v1.Request.learn:type_name -> orrery.v1.Learn
-	106, // 386: orrery.v1.Request.record_told:type_name -> orrery.v1.RecordTold
-	307, // 387: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
-	14,  // 388: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
-	35,  // 389: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
-	31,  // 390: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
-	19,  // 391: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
-	33,  // 392: orrery.v1.RenameJob.skip:type_name -> orrery.v1.MovedSkip
-	308, // 393: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
-	193, // 394: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	194, // 395: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 396: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	36,  // 397: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	6,   // 398: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	6,   // 399: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	309, // 400: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	310, // 401: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	208, // 402: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
-	210, // 403: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
-	210, // 404: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
-	113, // 405: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
-	208, // 406: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
-	6,   // 407: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	145, // 408: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
-	107, // 409: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	255, // 410: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	124, // 411: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	18,  // 412: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	141, // 413: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	232, // 414: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	148, // 415: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	227, // 416: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	230, // 417: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	254, // 418: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	121, // 419: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	119, // 420: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	144, // 421: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	233, // 422: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	7,   // 423: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	143, // 424: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	16,  // 425: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	186, // 426: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
-	94,  // 427: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	81,  // 428: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
-	209, // 429: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
-	212, // 430: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
-	234, // 431: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
-	234, // 432: orrery.v1.Response.full:type_name -> orrery.v1.Fill
-	240, // 433: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
-	243, // 434: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
-	257, // 435: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
-	77,  // 436: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
-	246, // 437: orrery.v1.Response.former_scopes:type_name -> orrery.v1.FormerScope
-	109, // 438: orrery.v1.Response.restored:type_name -> orrery.v1.Restored
-	105, // 439: orrery.v1.Response.told:type_name -> orrery.v1.Told
-	68,  // 440: orrery.v1.Response.standing:type_name -> orrery.v1.Standing
-	70,  // 441: orrery.v1.Response.asked_items:type_name -> orrery.v1.ItemValues
-	91,  // 442: orrery.v1.Response.configured:type_name -> orrery.v1.ConfiguredSettings
-	229, // 443: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	228, // 444: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	231, // 445: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	29,  // 446: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	235, // 447: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	235, // 448: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	311, // 449: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
-	236, // 450: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
-	236, // 451: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
-	239, // 452: orrery.v1.ArchiveLocation.identity:type_name -> orrery.v1.ArchiveIdentity
-	238, // 453: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
-	247, // 454: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
-	245, // 455: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
-	242, // 456: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
-	239, // 457: orrery.v1.ArchiveState.identity:type_name -> orrery.v1.ArchiveIdentity
-	245, // 458: orrery.v1.ArchiveState.pending_gaps:type_name -> orrery.v1.ArchiveGap
-	241, // 459: orrery.v1.ArchiveState.unsent:type_name -> orrery.v1.UnsentOutput
-	124, // 460: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
-	148, // 461: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
-	245, // 462: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
-	112, // 463: orrery.v1.ArchiveRow.accepted:type_name -> orrery.v1.Accepted
-	244, // 464: orrery.v1.ArchiveRow.link:type_name -> orrery.v1.ArchiveLink
-	238, // 465: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
-	238, // 466: orrery.v1.Archived.location:type_name -> orrery.v1.ArchiveLocation
-	146, // 467: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	146, // 468: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	113, // 469: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	114, // 470: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	113, // 471: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	170, // 472: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	21,  // 473: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	312, // 474: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
-	258, // 475: orrery.v1.WorkerRecord.copy:type_name -> orrery.v1.WorkerCopy
-	264, // 476: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
-	261, // 477: orrery.v1.WriteWorker.seen:type_name -> orrery.v1.SeenWorkers
-	260, // 478: orrery.v1.WriteWorker.resign:type_name -> orrery.v1.WorkerRef
-	263, // 479: orrery.v1.WriteWorker.set:type_name -> orrery.v1.ChangeWorker
-	258, // 480: orrery.v1.WriteWorker.copied:type_name -> orrery.v1.WorkerCopy
-	262, // 481: orrery.v1.SeenWorkers.workers:type_name -> orrery.v1.SeenWorker
-	13,  // 482: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	4,   // 483: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	4,   // 484: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
-	6,   // 485: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	4,   // 486: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	13,  // 487: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	488, // [488:488] is the sub-list for method output_type
-	488, // [488:488] is the sub-list for method input_type
-	488, // [488:488] is the sub-list for extension type_name
-	488, // [488:488] is the sub-list for extension extendee
-	0,   // [0:488] is the sub-list for field type_name
+	115, // 212: orrery.v1.JobState.by_hand:type_name -> orrery.v1.SuccessByHand
+	121, // 213: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	200, // 214: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	123, // 215: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	47,  // 216: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	29,  // 217: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	133, // 218: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	134, // 219: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	132, // 220: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	6,   // 221: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
+	6,   // 222: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
+	29,  // 223: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
+	291, // 224: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	292, // 225: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	23,  // 226: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
+	293, // 227: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
+	7,   // 228: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
+	131, // 229: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
+	127, // 230: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
+	126, // 231: orrery.v1.ExecutionRecord.waiver:type_name -> orrery.v1.Waiver
+	294, // 232: orrery.v1.ExecutionRecord.outputs:type_name -> orrery.v1.ExecutionRecord.OutputsEntry
+	128, // 233: orrery.v1.ExecutionRecord.others:type_name -> orrery.v1.ItemRow
+	130, // 234: orrery.v1.ExecutionRecord.approval:type_name -> orrery.v1.Approval
+	6,   // 235: orrery.v1.ExecutionRecord.shared_given:type_name -> orrery.v1.Values
+	128, // 236: orrery.v1.ExecutionRecord.done_elsewhere:type_name -> orrery.v1.ItemRow
+	127, // 237: orrery.v1.ExecutionRecord.lacking:type_name -> orrery.v1.Item
+	128, // 238: orrery.v1.Item.source:type_name -> orrery.v1.ItemRow
+	6,   // 239: orrery.v1.ItemRow.results:type_name -> orrery.v1.Values
+	128, // 240: orrery.v1.ItemTable.rows:type_name -> orrery.v1.ItemRow
+	2,   // 241: orrery.v1.Approval.rule:type_name -> orrery.v1.ApprovalRule
+	29,  // 242: orrery.v1.Approval.barred:type_name -> orrery.v1.Author
+	29,  // 243: orrery.v1.Approval.by:type_name -> orrery.v1.Author
+	22,  // 244: orrery.v1.Progress.cost:type_name -> orrery.v1.Cost
+	295, // 245: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	6,   // 246: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
+	129, // 247: orrery.v1.Parent.table:type_name -> orrery.v1.ItemTable
+	135, // 248: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	24,  // 249: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
+	127, // 250: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
+	22,  // 251: orrery.v1.SlotRecord.cost:type_name -> orrery.v1.Cost
+	21,  // 252: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	54,  // 253: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	133, // 254: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	6,   // 255: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	133, // 256: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	6,   // 257: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	125, // 258: orrery.v1.TreeRecord.forgotten:type_name -> orrery.v1.ExecutionRecord
+	138, // 259: orrery.v1.TreeRecord.corrections:type_name -> orrery.v1.Correction
+	29,  // 260: orrery.v1.TreeRecord.starters:type_name -> orrery.v1.Author
+	129, // 261: orrery.v1.TreeRecord.tables:type_name -> orrery.v1.ItemTable
+	138, // 262: orrery.v1.TreeRecord.given:type_name -> orrery.v1.Correction
+	6,   // 263: orrery.v1.Correction.values:type_name -> orrery.v1.Values
+	107, // 264: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	12,  // 265: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	125, // 266: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	296, // 267: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	120, // 268: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	73,  // 269: orrery.v1.Notification.stuck:type_name -> orrery.v1.Stuck
+	141, // 270: orrery.v1.Notification.delivery:type_name -> orrery.v1.Delivery
+	140, // 271: orrery.v1.Delivery.others:type_name -> orrery.v1.Notification
+	140, // 272: orrery.v1.Delivery.waiting:type_name -> orrery.v1.Notification
+	29,  // 273: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	29,  // 274: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
+	297, // 275: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
+	6,   // 276: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	29,  // 277: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	146, // 278: orrery.v1.Booking.body:type_name -> orrery.v1.Body
+	14,  // 279: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	29,  // 280: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	147, // 281: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	18,  // 282: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	29,  // 283: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	25,  // 284: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	237, // 285: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
+	156, // 286: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	298, // 287: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	299, // 288: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	25,  // 289: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	161, // 290: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	5,   // 291: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	300, // 292: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	301, // 293: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	162, // 294: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
+	174, // 295: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	5,   // 296: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	302, // 297: orrery.v1.LeasesLeft.left_ns:type_name -> orrery.v1.LeasesLeft.LeftNsEntry
+	25,  // 298: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	303, // 299: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	304, // 300: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	133, // 301: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	305, // 302: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	6,   // 303: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	174, // 304: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	23,  // 305: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
+	25,  // 306: orrery.v1.RunAttempt.lost_before:type_name -> orrery.v1.AttemptRef
+	173, // 307: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
+	306, // 308: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
+	174, // 309: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
+	307, // 310: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	25,  // 311: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 312: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 313: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 314: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 315: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 316: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	183, // 317: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	227, // 318: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	29,  // 319: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	194, // 320: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	195, // 321: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	196, // 322: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	197, // 323: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	203, // 324: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	204, // 325: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	90,  // 326: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	205, // 327: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	208, // 328: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	218, // 329: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	226, // 330: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	199, // 331: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	206, // 332: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	198, // 333: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	207, // 334: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	96,  // 335: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	97,  // 336: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	219, // 337: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	99,  // 338: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	225, // 339: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	208, // 340: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	214, // 341: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	215, // 342: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	216, // 343: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	192, // 344: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	193, // 345: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	34,  // 346: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	220, // 347: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	197, // 348: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	200, // 349: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	47,  // 350: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	201, // 351: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	202, // 352: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	221, // 353: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	52,  // 354: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	223, // 355: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	224, // 356: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	48,  // 357: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	98,  // 358: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	184, // 359: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	185, // 360: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	186, // 361: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
+	188, // 362: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
+	190, // 363: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
+	222, // 364: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	195, // 365: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	84,  // 366: orrery.v1.Request.release:type_name -> orrery.v1.Release
+	80,  // 367: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
+	65,  // 368: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
+	249, // 369: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
+	250, // 370: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
+	254, // 371: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
+	212, // 372: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
+	260, // 373: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
+	266, // 374: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
+	238, // 375: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
+	53,  // 376: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
+	72,  // 377: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
+	73,  // 378: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
+	74,  // 379: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
+	76,  // 380: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
+	85,  // 381: orrery.v1.Request.approve:type_name -> orrery.v1.Approve
+	197, // 382: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
+	203, // 383: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
+	48,  // 384: orrery.v1.Request.repair_items:type_name -> orrery.v1.Repair
+	67,  // 385: orrery.v1.Request.work:type_name -> orrery.v1.WorkRequest
+	111, // 386: orrery.v1.Request.learn:type_name -> orrery.v1.Learn
+	106, // 387: orrery.v1.Request.record_told:type_name -> orrery.v1.RecordTold
+	308, // 388: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
+	14,  // 389: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
+	35,  // 390: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
+	31,  // 391: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
+	19,  // 392: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
+	33,  // 393: orrery.v1.RenameJob.skip:type_name -> orrery.v1.MovedSkip
+	309, // 394: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
+	194, // 395: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	195, // 396: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 397: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	36,  // 398: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	6,   // 399: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	6,   // 400: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	310, // 401: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	311, // 402: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	209, // 403: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
+	211, // 404: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
+	211, // 405: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
+	113, // 406: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
+	209, // 407: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
+	6,   // 408: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	146, // 409: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
+	107, // 410: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	256, // 411: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	125, // 412: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	18,  // 413: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	142, // 414: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	233, // 415: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	149, // 416: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	228, // 417: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	231, // 418: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	255, // 419: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	122, // 420: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	120, // 421: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	145, // 422: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	234, // 423: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	7,   // 424: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	144, // 425: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	16,  // 426: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	187, // 427: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
+	94,  // 428: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	81,  // 429: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
+	210, // 430: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
+	213, // 431: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
+	235, // 432: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
+	235, // 433: orrery.v1.Response.full:type_name -> orrery.v1.Fill
+	241, // 434: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
+	244, // 435: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
+	258, // 436: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
+	77,  // 437: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
+	247, // 438: orrery.v1.Response.former_scopes:type_name -> orrery.v1.FormerScope
+	109, // 439: orrery.v1.Response.restored:type_name -> orrery.v1.Restored
+	105, // 440: orrery.v1.Response.told:type_name -> orrery.v1.Told
+	68,  // 441: orrery.v1.Response.standing:type_name -> orrery.v1.Standing
+	70,  // 442: orrery.v1.Response.asked_items:type_name -> orrery.v1.ItemValues
+	91,  // 443: orrery.v1.Response.configured:type_name -> orrery.v1.ConfiguredSettings
+	230, // 444: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	229, // 445: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	232, // 446: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	29,  // 447: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	236, // 448: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	236, // 449: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	312, // 450: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
+	237, // 451: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
+	237, // 452: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
+	240, // 453: orrery.v1.ArchiveLocation.identity:type_name -> orrery.v1.ArchiveIdentity
+	239, // 454: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
+	248, // 455: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
+	246, // 456: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
+	243, // 457: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
+	240, // 458: orrery.v1.ArchiveState.identity:type_name -> orrery.v1.ArchiveIdentity
+	246, // 459: orrery.v1.ArchiveState.pending_gaps:type_name -> orrery.v1.ArchiveGap
+	242, // 460: orrery.v1.ArchiveState.unsent:type_name -> orrery.v1.UnsentOutput
+	125, // 461: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
+	149, // 462: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
+	246, // 463: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
+	112, // 464: orrery.v1.ArchiveRow.accepted:type_name -> orrery.v1.Accepted
+	245, // 465: orrery.v1.ArchiveRow.link:type_name -> orrery.v1.ArchiveLink
+	239, // 466: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
+	239, // 467: orrery.v1.Archived.location:type_name -> orrery.v1.ArchiveLocation
+	147, // 468: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	147, // 469: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	113, // 470: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	114, // 471: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	113, // 472: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	171, // 473: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	21,  // 474: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	313, // 475: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
+	259, // 476: orrery.v1.WorkerRecord.copy:type_name -> orrery.v1.WorkerCopy
+	265, // 477: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
+	262, // 478: orrery.v1.WriteWorker.seen:type_name -> orrery.v1.SeenWorkers
+	261, // 479: orrery.v1.WriteWorker.resign:type_name -> orrery.v1.WorkerRef
+	264, // 480: orrery.v1.WriteWorker.set:type_name -> orrery.v1.ChangeWorker
+	259, // 481: orrery.v1.WriteWorker.copied:type_name -> orrery.v1.WorkerCopy
+	263, // 482: orrery.v1.SeenWorkers.workers:type_name -> orrery.v1.SeenWorker
+	13,  // 483: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	4,   // 484: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	4,   // 485: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
+	6,   // 486: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	4,   // 487: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	13,  // 488: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	489, // [489:489] is the sub-list for method output_type
+	489, // [489:489] is the sub-list for method input_type
+	489, // [489:489] is the sub-list for extension type_name
+	489, // [489:489] is the sub-list for extension extendee
+	0,   // [0:489] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -31390,7 +31467,7 @@ func file_orrery_proto_init() {
 		(*WriteToken_RevokeBy)(nil),
 		(*WriteToken_EndLogins)(nil),
 	}
-	file_orrery_proto_msgTypes[182].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[183].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -31460,24 +31537,24 @@ func file_orrery_proto_init() {
 		(*Request_Learn)(nil),
 		(*Request_RecordTold)(nil),
 	}
-	file_orrery_proto_msgTypes[221].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[222].OneofWrappers = []any{
 		(*PingRequest_Start)(nil),
 		(*PingRequest_Log)(nil),
 		(*PingRequest_ExitCode)(nil),
 	}
-	file_orrery_proto_msgTypes[237].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[238].OneofWrappers = []any{
 		(*HoldForTest_Take)(nil),
 		(*HoldForTest_Renew)(nil),
 		(*HoldForTest_Release)(nil),
 		(*HoldForTest_Expire)(nil),
 	}
-	file_orrery_proto_msgTypes[243].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[244].OneofWrappers = []any{
 		(*ArchiveRow_Execution)(nil),
 		(*ArchiveRow_Audit)(nil),
 		(*ArchiveRow_Gap)(nil),
 		(*ArchiveRow_Accepted)(nil),
 	}
-	file_orrery_proto_msgTypes[259].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[260].OneofWrappers = []any{
 		(*WriteWorker_Admit)(nil),
 		(*WriteWorker_Remove)(nil),
 		(*WriteWorker_Seen)(nil),
@@ -31485,14 +31562,14 @@ func file_orrery_proto_init() {
 		(*WriteWorker_Set)(nil),
 		(*WriteWorker_Copied)(nil),
 	}
-	file_orrery_proto_msgTypes[263].OneofWrappers = []any{}
+	file_orrery_proto_msgTypes[264].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   313,
+			NumMessages:   314,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -117,6 +117,9 @@ func (r *reader) claimedTaker(x *execution, slot int) *execution {
 // takerOf returns the manual execution that has taken over the retries of every unsuccessful slot of x, or nil. For
 // example, x waits for a retry, and ends because a person runs the job by hand for the same work.
 func (r *reader) takerOf(x *execution) (y *execution) {
+	if x.cause == orrery.CauseCatchUp && x.reason == orrery.ReasonReplaced && sameCommand(x.created, x.closed) {
+		return r.runByHandFor(x)
+	}
 	if x.cause == orrery.CauseRepair && len(x.attempts) == 0 {
 		return r.claimedTaker(x, beforeSlots)
 	}
@@ -135,6 +138,18 @@ func (r *reader) takerOf(x *execution) (y *execution) {
 		}
 	}
 	return y
+}
+
+// runByHandFor returns an execution that makes up for the catch-up x, or nil: a person has asked for the same work since
+// x was due, and that has succeeded or is still open.
+func (r *reader) runByHandFor(x *execution) *execution {
+	for _, y := range slices.Backward(x.job.executions) {
+		isByHand := y.original().cause != orrery.CauseChain && r.isAskedFor(y) && y.created.stamp >= x.due
+		if isByHand && y.covers(x.task) && (y.outcome == orrery.OutcomeSucceeded || !y.closed.happened()) {
+			return y
+		}
+	}
+	return nil
 }
 
 // adoptedBy returns the ends in the chain that has done the work which x marks as done, latest first.

@@ -196,25 +196,33 @@ func dailyDueSoon() string {
 	return fmt.Sprintf(`schedule: "%s * * *", timezone: "Etc/GMT%+d"`, due.Format("5 4 15"), offset)
 }
 
-func TestAManualRunSkipsTheDueTimeThatAPauseHolds_long(t *testing.T) {
+func TestAManualRunMakesUpForTheDueTimeThatAPauseHolds_long(t *testing.T) {
 	s := newSession(t)
-	s.do("pause set hold --for 1h")
-	daily := dailyDueSoon()
+	s.do("pause set hold --for 1h --missed skip")
 	s.apply(fmt.Sprintf(`
-- {name: bill, %[1]s, command: "true"}
-- {name: again, %[1]s, command: "true"}
-- {name: one, %[1]s, params: {c: {default: all}}, command: "true"}`, daily))
-	s.until("resume hold --dry-run -o json", `"due": 3`)
-	s.do("job run bill --wait", "A pause holds the due time .* so it is skipped")
-	s.neverSays("job run bill --wait", "A pause holds")
-	s.do("job run again --wait", `orrery pause delete ran-\S+-again`)
-	s.do("pause delete --yes " + regexp.MustCompile(`ran-\S+-again`).FindString(s.do("pause list")))
-	s.neverSays("job run one -p c=acme --wait", "A pause holds")
-	s.do("resume hold --missed all")
-	s.until("execution list again", "catch")
-	s.until("execution list one", "catch")
-	s.until("execution list bill --skipped", "paused")
-	s.neverSays("execution list bill", "catch")
+- {name: bill, %[1]s, params: {c: {default: all}}, history: 0, command: "echo bill >> DIR/ran"}
+- {name: repaired, %[1]s, command: "test -e DIR/up"}
+- {name: backfilled, %[1]s, command: "true"}
+- {name: one, %[1]s, params: {c: {default: all}}, command: "true"}
+- {name: rejected, %[1]s, approval: true, command: "true"}`, dailyDueSoon()))
+	s.until("resume hold --dry-run -o json", `"due": 5`)
+	s.do("job run bill -p c=all")
+	s.untilFile("ran", "bill")
+	s.pipe("", "job run repaired --wait", exit.Failed)
+	s.write("up", "")
+	s.do("job retry repaired --wait")
+	_, today := noonZone()
+	s.do("job backfill backfilled --wait --from " + today(0) + " --to " + today(0))
+	s.do("job run one -p c=acme --wait")
+	s.do("execution reject --yes " + s.id("job run rejected"))
+
+	s.do("resume hold --missed once")
+	for _, job := range []string{"repaired", "backfilled"} {
+		s.until("execution list --skipped "+job, "replaced.*catch_up")
+	}
+	s.until("execution list one", "succeeded.*catch_up")
+	s.until("execution list rejected", "queued.*catch_up")
+	s.untilFile("ran", "bill")
 }
 
 func TestAManualRunAsksAboutADueTimeThatWaitsForAMember_long(t *testing.T) {

@@ -131,6 +131,7 @@ func (s *Scheduler) fire(j *Job, cause Cause) *Run {
 	case j.Elsewhere && cause == CatchUp:
 		s.close(r, Skipped, "elsewhere")
 	case j.Elsewhere: // it waits for a ping
+	case cause == CatchUp && s.yieldToManual(r):
 	default:
 		s.admit(r)
 	}

@@ -120,3 +120,33 @@ func (r *Run) noteTakenOver() {
 		}
 	}
 }
+
+// yieldToManual skips the new catch-up r if a person has run its date since it was due, and that run has succeeded or is
+// still open. One run makes up for only one due time: the latest of its date before it. It reports whether r is skipped.
+func (s *Scheduler) yieldToManual(r *Run) bool {
+	j := r.Job
+	until := j.undecided()
+	if until != Never && s.dateAt(j, until) != r.Date {
+		until = Never
+	}
+	for _, by := range slices.Backward(s.Runs) {
+		if by.Created < r.Due || r.due != 0 || s.CoarseWork {
+			break
+		}
+		isCandidate := by.Job == j && by.Created < until && by.isWholeByHand() && by.does(r)
+		isUnderWay := by.Phase != Closed && by.stopping == "" && (r.yieldedTo == nil || r.yieldedTo.Phase != Closed)
+		if isCandidate && (by.Outcome == Succeeded || isUnderWay) {
+			r.yieldedTo = by
+		}
+	}
+	if r.yieldedTo == nil {
+		return false
+	}
+	s.close(r, Skipped, "replaced")
+	return true
+}
+
+// isWholeByHand reports whether a person has asked for r, or for the run that it retries, and r is for all its items.
+func (r *Run) isWholeByHand() bool {
+	return r.isAskedFor() && len(r.parents) == 0 && len(r.only) == 0 && !r.completes && !r.redoes
+}

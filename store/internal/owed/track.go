@@ -37,6 +37,7 @@ func Track(tx *txn.Tx, j *txn.Job, x *txn.Execution) (settled Settled) {
 	if x.Outcome == uint32(orrery.OutcomeSucceeded) {
 		trackSuccess(tx, j, x, &settled)
 		trackAwayMembers(tx, j, x, since)
+		noteByHand(tx, j, x)
 		return settled
 	}
 	switch former := continuedRecord(tx, j, x); {

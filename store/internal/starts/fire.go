@@ -16,6 +16,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/fired"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
 	"github.com/orrery-scheduler/orrery/store/internal/owed"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
@@ -123,7 +124,7 @@ func applyDecision(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision, members []*orre
 		recordSkipped(tx, j, d)
 		tx.RecheckFinishBy(j, 0)
 	}
-	for _, fire := range d.Fires {
+	for i, fire := range d.Fires {
 		cause, isNew := orrery.CauseScheduled, dues.TryFire(tx, j, previous, fire.DueNs)
 		previous = fire.DueNs
 		if fire.CatchUp {
@@ -135,6 +136,9 @@ func applyDecision(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision, members []*orre
 			continue
 		}
 		x := newScheduledRun(tx, j, cause, fire)
+		if fire.CatchUp && yieldToManual(tx, j, x, nextOnSameDate(d, i)) {
+			continue
+		}
 		if attempts.TooLate(tx, x, attempts.WhenQueued) && !x.Elsewhere {
 			tx.EmitCreated(x)
 			life.SkipLate(tx, x)
@@ -144,6 +148,28 @@ func applyDecision(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision, members []*orre
 			members = nil // the leader chose the members for one execution only
 		}
 	}
+	owed.ForgetByHand(tx, j)
+}
+
+// yieldToManual skips the new catch-up x if a person's run makes up for it, and reports whether it has. until is as for
+// [owed.MadeUpBy].
+func yieldToManual(tx *txn.Tx, j *txn.Job, x *txn.Execution, until int64) bool {
+	by := owed.MadeUpBy(tx, j, x, until)
+	if by == 0 {
+		return false
+	}
+	x.TakenOverBy = by
+	tx.EmitCreated(x)
+	life.Skip(tx, x, orrery.ReasonReplaced, by)
+	return true
+}
+
+// nextOnSameDate returns the due time after d.Fires[i], or 0 if there is none, or it is known to be for another date.
+func nextOnSameDate(d *orrerypb.Decision, i int) int64 {
+	if i == len(d.Fires)-1 {
+		return d.NextNs
+	}
+	return pick.If(d.Fires[i+1].Date == d.Fires[i].Date, d.Fires[i+1].DueNs, 0)
 }
 
 // newScheduledRun returns a new execution for a due time. The caller must admit or close it.

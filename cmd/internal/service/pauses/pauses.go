@@ -153,23 +153,6 @@ func SkipDueTime(c *gateway.Client, job string, due time.Time) error {
 	return err
 }
 
-// SkipHeld skips the due time of a job for a date, which has passed, and which another pause still holds. It returns
-// the name of the pause that does so. Each date has its own, so that the due times between two dates still run.
-func SkipHeld(c *gateway.Client, k gateway.Catalog, job orrery.Job, date orrery.Date, due time.Time) (string, error) {
-	name, err := freeName(c, k, pauseName("ran-"+date.String(), job.Name), job.Scope())
-	if err != nil {
-		return "", err
-	}
-	return name, c.Part("/pause").WriteNamed(&orrerypb.WriteNamed{Named: wire.FromPause(orrery.Pause{
-		Name:   name,
-		Jobs:   []string{job.Name},
-		Scope:  job.Scope(),
-		From:   due,
-		Until:  due.Add(pause.SkipLength),
-		Missed: orrery.MissedSkip,
-	})})
-}
-
 // SkipName returns the name of the pause that [SkipNext] and [SkipDueTime] would write for a job in a scope.
 func SkipName(c *gateway.Client, k gateway.Catalog, job, scope string) string {
 	if p := earlierPause(c, k, "skip", job, scope); p != nil {

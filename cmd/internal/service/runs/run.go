@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/pauses"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -66,9 +66,8 @@ func Start(c *gateway.Client, r Request) (done gateway.Written, before *orrerypb
 	if work.StateOf(v.standing) == work.Undone && run.Date != 0 && len(run.Values.GetPlain())+len(r.Items) == 0 {
 		skipDueFor(c, before, orrery.Date(run.Date))
 	}
-	wasSkipped := before.GetState().GetOpen() > 0 && warnIfSkipped(c, done.GetExecution())
-	if !wasSkipped && proto.Size(run.Values)+len(r.Items) == 0 {
-		skipHeldDueFor(c, before, orrery.Date(run.Date))
+	if before.GetState().GetOpen() > 0 {
+		warnIfSkipped(c, done.GetExecution())
 	}
 	if next := before.GetDependents(); len(r.Items) > 0 && len(next) > 0 {
 		c.Warn("", fmt.Sprintf("The downstream jobs in this new chain, starting with %s, get only these items.",
@@ -77,14 +76,32 @@ func Start(c *gateway.Client, r Request) (done gateway.Written, before *orrerypb
 	return done, before, nil
 }
 
-// warnIfSkipped warns if a new execution was skipped at once, as happens with overlap: skip, and reports that.
-func warnIfSkipped(c *gateway.Client, id uint64) bool {
-	x, _ := c.PeekExecution(id) // without it, there is no warning
-	if orrery.Outcome(x.GetOutcome()) != orrery.OutcomeSkipped {
-		return false
+// skipDueFor follows a manual run that does the owed work of a date. An edit may have given the job a new due time for
+// that date, which would do the work again.
+func skipDueFor(c *gateway.Client, view *orrerypb.JobView, date orrery.Date) {
+	k, _ := c.Catalog() // without it, a schedule with a calendar is not read
+	job, times, err := k.Schedule(view)
+	if err != nil || job.Disabled {
+		return
 	}
-	c.Warn("", fmt.Sprintf("Execution %d was skipped, and will not run: %s.", id, api.DescribeReason(orrery.Reason(x.Reason), "")))
-	return true
+	due := schedule.OnlyDueAhead(times, date, time.Now())
+	if due.IsZero() {
+		return
+	}
+	fate := "so it is skipped; to let it run, use orrery resume " + pauses.SkipName(c, k, job.Name, job.Scope())
+	if err := pauses.SkipDueTime(c, job.Name, due); err != nil {
+		fate = fmt.Sprintf("and could not be skipped: %v; use orrery job skip %s", err, job.Name)
+	}
+	c.Warn("", fmt.Sprintf("The due time %s is also for the date %s, %s.",
+		due.In(times.Zone()).Format(time.DateTime), date, fate))
+}
+
+// warnIfSkipped warns if a new execution was skipped at once, as happens with overlap: skip.
+func warnIfSkipped(c *gateway.Client, id uint64) {
+	x, _ := c.PeekExecution(id) // without it, there is no warning
+	if orrery.Outcome(x.GetOutcome()) == orrery.OutcomeSkipped {
+		c.Warn("", fmt.Sprintf("Execution %d was skipped, and will not run: %s.", id, api.DescribeReason(orrery.Reason(x.Reason), "")))
+	}
 }
 
 // askOfRun is [Wish.ask] for a manual run of a job.
