@@ -221,6 +221,11 @@ var Probes = orrery.Probes{
 		Component: "Dispatcher",
 		Marks:     "several things are kept for a run that has waited a minute",
 	},
+	{
+		Name:      string(actor.ProbeKeptMore),
+		Component: "Dispatcher",
+		Marks:     "room is kept on a member that has some kept for another run",
+	},
 	{Name: string(actor.ProbeBurstSplit), Component: "Dispatcher", Marks: "a burst is proposed in small parts"},
 	{
 		Name:      string(actor.ProbeKeptHeadroom),

@@ -77,6 +77,7 @@ const (
 	KeptMember                 // room on a member
 	KeptEverything             // all that a waiter needs, after [OvertakenFor]
 	KeptHeadroom               // what a list leaves free
+	KeptMore                   // further room on a member that has some kept for another waiter
 )
 
 // The knobs that a round asks for.

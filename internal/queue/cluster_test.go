@@ -66,7 +66,8 @@ func (c *fakeCluster) add(specs ...spec) {
 func (c *fakeCluster) begin() *Round[spec] {
 	at := Moment{Now: c.now}
 	for i, n := range c.slots {
-		at.Candidates = append(at.Candidates, placement.Candidate{Member: fmt.Sprint("m", i+1), Slots: n * SlotCost})
+		m := placement.Candidate{Member: fmt.Sprint("m", i+1), Slots: n * SlotCost, Has: amounts{"gpu": 1}}
+		at.Candidates = append(at.Candidates, m)
 	}
 	for _, w := range c.running {
 		charge(at.Candidates, w)
@@ -134,6 +135,9 @@ func (c *fakeCluster) Eligible(
 	w *Waiter[spec], all []placement.Candidate,
 ) ([]placement.Candidate, placement.Placement) {
 	p := placement.Placement{Uses: amounts{placement.ResourceSlots: w.Work.slots() * SlotCost}}
+	if n := w.Work.uses["gpu"]; n > 0 {
+		p.Uses["gpu"] = n
+	}
 	return slices.DeleteFunc(slices.Clone(all), func(m placement.Candidate) bool {
 		return !p.Suits(m) || cmp.Or(w.Home, w.Work.on, m.Member) != m.Member
 	}), p

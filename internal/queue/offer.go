@@ -80,8 +80,11 @@ func (r *Round[T]) offer(w *Waiter[T], h *head[T]) result {
 	case fits && len(c.lacks) == 1:
 		r.cluster.Kept(KeptResource)
 		r.used[c.lacks[0]] += c.uses[c.lacks[0]]
-	case len(c.lacks) == 0 && !r.keptMembers[members[0]]:
+	case len(c.lacks) == 0 && (!r.keptMembers[members[0]] || r.someFreeOn(c, members)):
 		r.cluster.Kept(KeptMember)
+		if r.keptMembers[members[0]] {
+			r.cluster.Kept(KeptMore)
+		}
 		r.keptMembers[members[0]] = true
 		r.keepMembers(c, members)
 		if !c.ofCluster { // or the cluster's resources might let only one start
@@ -129,6 +132,16 @@ func (r *Round[T]) someFree(resource string) bool {
 	return r.used[resource] < capacity
 }
 
+// someFreeOn reports whether a member has a part of something that a claim lacks there. Later waiters could take that
+// part, even if the member has room kept for an earlier waiter that lacks something else.
+func (r *Round[T]) someFreeOn(c claim[T], members []string) bool {
+	_, p := r.cluster.Eligible(c.Waiter, nil)
+	return slices.ContainsFunc(r.Candidates, func(m placement.Candidate) bool {
+		return slices.Contains(members, m.Member) &&
+			slices.ContainsFunc(p.Lacks(m), func(name string) bool { return freeOn(m, name) > 0 })
+	})
+}
+
 // choose returns the members that have room for a claim, or nil. If it uses resources and there are too few, it returns
 // the members that lack least, so that the choice stays the same while they drain.
 func (r *Round[T]) choose(c claim[T], leaveHeadroom bool) (members []string, fits bool) {
@@ -161,13 +174,17 @@ func (r *Round[T]) choose(c claim[T], leaveHeadroom bool) (members []string, fit
 // shortage sums up what a member lacks for some work, in thousandths of each amount.
 func shortage(p placement.Placement, m placement.Candidate) (sum int) {
 	for _, name := range p.Lacks(m) {
-		free := m.Has[name] - m.Used[name]
-		if name == placement.ResourceSlots {
-			free = int64(m.Slots - m.Running)
-		}
-		sum += 1 + int((p.Uses[name]-max(free, -p.Uses[name]))*1000/p.Uses[name])
+		sum += 1 + int((p.Uses[name]-max(freeOn(m, name), -p.Uses[name]))*1000/p.Uses[name])
 	}
 	return sum
+}
+
+// freeOn returns how much of a resource is free on a member. It is negative if more is kept than there is.
+func freeOn(m placement.Candidate, resource string) int64 {
+	if resource == placement.ResourceSlots {
+		return int64(m.Slots - m.Running)
+	}
+	return m.Has[resource] - m.Used[resource]
 }
 
 // start has a claim proposed, and counts it for the rest of the round.

@@ -93,6 +93,13 @@ func TestWhoIsServed(t *testing.T) {
 			{add: all{run("a"), run("b").using("slots", "slots"), run("c")}, want: "a"},
 			{end: "a", want: "b"},
 		}},
+		"even if it has room kept for another run": {3, []step{
+			{add: all{run("a").using("gpu"), run("b").using("gpu"), run("c").using("slots", "slots"), run("d")}, want: "a"},
+			{end: "a", want: "bc"},
+		}},
+		"runs that lack the same thing do not keep all slots": {3, []step{
+			{add: all{run("a").using("gpu"), run("b").using("gpu"), retry("c").using("gpu"), run("d")}, want: "ad"},
+		}},
 		"several things are kept after a minute": {2, []step{
 			{add: all{run("a").using("lock"), run("b")}, want: "ab"},
 			{add: all{run("c").using("lock"), run("d"), run("e")}, end: "b", want: "d"},

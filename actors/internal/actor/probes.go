@@ -10,6 +10,7 @@ const (
 	ProbeKeptMember       Probe = "dispatcher-kept-member"
 	ProbeKeptSeveral      Probe = "dispatcher-kept-several"
 	ProbeKeptHeadroom     Probe = "dispatcher-kept-headroom"
+	ProbeKeptMore         Probe = "dispatcher-kept-more"
 	ProbeBurstSplit       Probe = "dispatcher-burst-split"
 	ProbeMemberPaused     Probe = "dispatcher-member-paused"
 	ProbeMemberAwaited    Probe = "dispatcher-member-awaited"

@@ -164,6 +164,7 @@ func (c cluster) Kept(what queue.Kept) {
 		queue.KeptMember:     actor.ProbeKeptMember,
 		queue.KeptEverything: actor.ProbeKeptSeveral,
 		queue.KeptHeadroom:   actor.ProbeKeptHeadroom,
+		queue.KeptMore:       actor.ProbeKeptMore,
 	}[what])
 }
 
