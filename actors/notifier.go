@@ -269,6 +269,9 @@ func (n *Notifier) work() {
 func (n *Notifier) reportDropped() {
 	for _, dropped := range n.queues.TakeDropped() {
 		n.env.Emit(NotificationDropped{Notification: dropped.Row, Err: dropped.Err})
+		if dropped.Row.GetKind() == store.NotificationBefore {
+			n.env.Emit(probeStartDropped)
+		}
 	}
 }
 

@@ -133,6 +133,8 @@ const (
 	ProbeNoticesFull  Probe = "notifier-full"
 	ProbeDrainLost    Probe = "notifier-drain-lost"
 	ProbeNoticesLeft  Probe = "notifier-left-over"
+
+	probeStartDropped Probe = "notifier-start-dropped"
 )
 
 // Probes lists all probes that actors of this package emit.
@@ -550,6 +552,7 @@ var Probes = orrery.Probes{
 	{Name: string(ProbeNoticeSilent), Component: "Notifier", Marks: "a receiver did not answer for ten seconds"},
 	{Name: string(ProbeNoticeFailed), Component: "Notifier", Marks: "a notification failed and is tried again"},
 	{Name: string(ProbeNoticesFull), Component: "Notifier", Marks: "the limit of concurrent notifications is reached"},
+	{Name: string(probeStartDropped), Component: "Notifier", Marks: "the notification of a start is given up"},
 	{Name: string(ProbeDrainLost), Component: "Notifier", Marks: "a Drained was refused, or its outcome is unknown"},
 	{
 		Name:      string(ProbeNoticesLeft),

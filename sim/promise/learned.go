@@ -1,6 +1,7 @@
 package promise
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -49,6 +50,9 @@ func (h *History) addBreak(b Break, next *store.State) {
 		b.opening.Executions = append(b.opening.Executions, proto.CloneOf(x))
 	}
 	b.opening.Bookings = storedBookings(next)
+	for _, row := range next.Notifications(0, math.MaxInt) {
+		b.opening.outbox = append(b.opening.outbox, proto.CloneOf(row))
+	}
 	b.aftermath = &aftermath{concerns: undoneIn(next, h.stamp(b.At)), earlier: slices.Clip(h.Breaks)}
 	h.Breaks = append(h.Breaks, b)
 }

@@ -453,6 +453,7 @@ type Opening struct {
 	// Only after a break.
 	Executions []*orrerypb.ExecutionRecord // the open ones
 	Bookings   []StoredBooking
+	outbox     []*orrerypb.Notification // oldest first
 }
 
 // start returns when the log of the history begins.

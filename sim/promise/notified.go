@@ -76,6 +76,9 @@ func (n deliveries) check(subjects []*execution) {
 	for _, x := range subjects {
 		n.order(x)
 	}
+	if n.Opening != nil {
+		n.orderEarlier()
+	}
 	for i := range n.Commits {
 		if c := &n.Commits[i]; admitted(c) {
 			n.checkDrained(c)
@@ -150,6 +153,46 @@ func (n deliveries) order(x *execution) {
 			n.followed[former] = owed.since
 		}
 		last[owed.own] = next
+	}
+}
+
+// orderEarlier notes since when more waits behind the starts of the executions from before a break, which the ledger
+// does not follow. That is since the log has called one slow or ended, if it was still open at the break or has more in
+// the outbox. The log may not show an end that a restore has written, so the break counts at the latest.
+func (n deliveries) orderEarlier() {
+	mayBeFollowed := map[notificationKey]bool{}
+	for _, id := range n.Opening.Open {
+		mayBeFollowed[notificationKey{id, store.NotificationBefore, false}] = true
+		mayBeFollowed[notificationKey{id, store.NotificationBefore, true}] = true
+	}
+	starts := map[notificationKey]bool{}
+	for _, about := range n.of {
+		starts[about] = true
+	}
+	for _, row := range n.Opening.outbox {
+		start := notificationKey{orrery.ExecutionID(row.GetExecution()), store.NotificationBefore, row.GetWebhook() != nil}
+		switch kind := row.GetKind(); {
+		case kind == store.NotificationBefore:
+			n.of[row.GetId()] = start
+			starts[start] = true
+		case kind != store.NotificationMissed && starts[start]:
+			mayBeFollowed[start] = true
+			n.followed[start] = n.Opening.At
+		}
+	}
+	for _, c := range slices.Concat(n.earlier, n.Commits) {
+		for _, e := range c.Events {
+			if e.GetKind() != store.EventExecutionClosed && e.GetKind() != store.EventSlow {
+				continue
+			}
+			for _, own := range []bool{false, true} {
+				start := notificationKey{orrery.ExecutionID(e.GetExecution()), store.NotificationBefore, own}
+				since, isFollowed := n.followed[start]
+				if starts[start] && mayBeFollowed[start] && (!isFollowed || c.At < since) {
+					n.followed[start] = c.At
+				}
+			}
+		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // TestTheStartIsNotifiedFirst also allows giving it up, after a minute and at least one try.
@@ -59,6 +60,35 @@ func TestTheStartIsNotifiedFirst(t *testing.T) {
 			m.Effects = slices.Delete(m.Effects, 0, 1)
 		}), violation: "but not yet that it had started"},
 	})
+}
+
+func TestAStartFromBeforeABreakMayBeGivenUp(t *testing.T) {
+	start := &orrerypb.Notification{Id: 1, Execution: 7, Kind: store.NotificationBefore}
+	end := &orrerypb.Notification{Id: 2, Execution: 7, Kind: store.NotificationAfter}
+	const ended = 10 * time.Second
+	closed := []Commit{{At: ended, Events: []*orrerypb.Event{{Kind: store.EventExecutionClosed, Execution: 7}}}}
+	failed := []Effect{{At: ended, ID: 99, Execution: 99, Failed: true}}
+	waiting := &Opening{At: 2 * ended, outbox: []*orrerypb.Notification{start, end}}
+	alone := &Opening{At: 2 * ended, outbox: []*orrerypb.Notification{start}}
+	open := &Opening{outbox: []*orrerypb.Notification{start}, Open: []orrery.ExecutionID{7}}
+	for name, tt := range map[string]struct {
+		history History
+		after   time.Duration // the end
+		want    bool
+	}{
+		"a minute after the end":    {History{Opening: waiting, earlier: closed, Effects: failed}, startKept, true},
+		"earlier":                   {History{Opening: waiting, earlier: closed, Effects: failed}, startKept / 2, false},
+		"while the receiver works":  {History{Opening: waiting, earlier: closed}, startKept, false},
+		"with nothing behind it":    {History{Opening: alone, earlier: closed, Effects: failed}, startKept, false},
+		"it ends after the break":   {History{Opening: open, Commits: closed, Effects: failed}, startKept, true},
+		"while the execution lasts": {History{Opening: open, Effects: failed}, startKept, false},
+	} {
+		n := newDeliveries(&checker{History: &tt.history}, false)
+		n.orderEarlier()
+		if got := n.mayBeGivenUp(start.GetId(), ended+tt.after); got != tt.want {
+			t.Errorf("%s: %t, want %t", name, got, tt.want)
+		}
+	}
 }
 
 func TestTheMonitorGetsEachEndInOrder(t *testing.T) {
