@@ -527,6 +527,7 @@ func (t *checker) checkSkip(x *execution) {
 	case !allowed:
 		t.violation(x.closed.at, "execution %d of %s was skipped at %s with reason %q, which its policies do not allow",
 			x.id, x.job.name, moment(x.closed.at), x.reason)
+	case x.cause == orrery.CauseCatchUp && x.taker != nil: // the run that makes up for it may have succeeded already
 	case x.others == 0 && x.reason != orrery.ReasonUnplaced && x.reason != orrery.ReasonStartDeadline &&
 		x.reason != orrery.ReasonUnmet && x.reason != orrery.ReasonOver && x.reason != orrery.ReasonPaused &&
 		x.reason != orrery.ReasonUnapproved:
