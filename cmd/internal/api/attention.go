@@ -80,6 +80,7 @@ func (c Cure) String() string {
 	advice := c.Advice
 	if advice == "" && c.NewerSuccess != "" {
 		advice = "execution " + c.NewerSuccess + " has succeeded since, but for another date or other values; " +
+			"if it has replaced this work, run orrery execution done " + c.Execution + ", which starts any later jobs; " +
 			"if this work is still needed"
 	}
 	if advice == "" {

@@ -207,3 +207,9 @@ func (c *Client) gapsAround(id uint64, gaps []api.Gap) []api.Gap {
 			(successor != nil && g.From.After(archive.CreatedAt(successor)))
 	})
 }
+
+// TakesUnarchived reports whether a job takes anything from a parent job that the archive does not keep: its output,
+// its items or its secret results. The state refuses to retry such an execution from the archive.
+func TakesUnarchived(job orrery.Job, parent string) bool {
+	return orrery.TakesList(job, parent) || orrery.TakesResult(job, parent, "output") || len(job.SecretResults(parent)) > 0
+}

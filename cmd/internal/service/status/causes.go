@@ -60,6 +60,8 @@ func causeOfMember(m api.Member, isRemote bool) *cause {
 	case c.away:
 		c.alone = true
 		c.text = role + m.Name + " does not answer"
+	case m.Status == api.MemberAlive && m.Draining:
+		c.text = role + m.Name + " is drained, and has left work undone"
 	case m.Status == api.MemberAlive:
 		c.text = role + m.Name + " is back, but its absence has left work undone"
 	default:

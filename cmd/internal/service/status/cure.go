@@ -3,6 +3,7 @@ package status
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -84,16 +85,22 @@ func (s *survey) describe(k *concern, details bool) api.Attention {
 	}
 	var job orrery.Job
 	var x *orrerypb.ExecutionRecord
+	var hasBookings bool
 	if details {
 		view, _ := s.c.PeekJob(k.Job) // without them, the cause is less exact
 		job = gateway.DefinitionOf(view)
 		if k.Execution != 0 {
 			x, _ = s.c.PeekExecution(k.Execution)
 		}
+		a.Cure = s.withoutGoneMembers(s.fromArchive(a.Cure, k, job), k, x)
 		a.Cure.Advice = cmp.Or(a.Cure.Advice, cautionForValues(x))
+		hasBookings = view.GetState().GetBookings() > 0
 	}
 	if details && a.Cure.Advice == "" && k.Stuck == nil {
 		a.Cure.Advice = withDoubts(cmp.Or(s.cautionForBookings(k), s.cautionFor(k, job, x)), k.Standing)
+	}
+	if hasBookings && a.Cure.Action == api.CureRetry && a.Cure.Advice == "" {
+		a.Cure.Advice = s.cautionForBookedRetry(k, x)
 	}
 	if k.Kind == attention.Held {
 		a.Cure.Advice = cmp.Or(s.adviceForHeld(k), a.Cure.Advice)
@@ -217,6 +224,30 @@ func (s *survey) cautionForBookings(k *concern) string {
 		"check that before you retry"
 }
 
+// cautionForBookedRetry names a waiting booking that may be meant as the retry of x, or returns "". x is the execution
+// of the concern, or nil. It examines a page of the earliest bookings.
+func (s *survey) cautionForBookedRetry(k *concern, x *orrerypb.ExecutionRecord) string {
+	if x == nil || x.Id != k.Broken {
+		return ""
+	}
+	request := &orrerypb.ListBookingsRequest{Job: k.Job, Limit: gateway.PageSize}
+	waiting, _, _, _ := s.c.Bookings(request) // without them, there is no caution
+	i := slices.IndexFunc(waiting, func(b *orrerypb.Booking) bool {
+		return b.Dated && b.Execution == 0 && maps.Equal(shownParams(b.Values), shownParams(x.Given))
+	})
+	if i < 0 {
+		return ""
+	}
+	b := waiting[i]
+	standing, _ := s.c.Work(&orrerypb.WorkRequest{Run: &orrerypb.Manual{Job: k.Job, Values: b.Values}, Booked: true})
+	if standing.GetExecution() != x.Id {
+		return ""
+	}
+	return fmt.Sprintf("booking %s will run it with the same values at %s: if that is meant as the retry, "+
+		"run orrery job dismiss %s --execution %d; otherwise retry",
+		b.Key, wire.Time(b.AtNs).UTC().Format(time.RFC3339), shellquote.Join(k.Job), x.Id)
+}
+
 // causeOf returns the cause as a clause, or "" if it is unknown. job and x may be missing.
 func (s *survey) causeOf(k *concern, job orrery.Job, x *orrerypb.ExecutionRecord) string {
 	switch k.Kind {
@@ -334,7 +365,7 @@ func cureOf(k *concern) api.Cure {
 	broken := api.FormatID(k.Broken)
 	switch {
 	case k.Kind == attention.Held:
-		const advice = "mark the bookings that already ran as done, and retry or dismiss the others"
+		const advice = "mark the bookings that already ran as done, and release or discard the others"
 		return cure(api.CureReleaseBookings, k.Job, 0, advice, "booking", "list", k.Job, "--held")
 	case k.Kind == attention.Stuck && k.Stuck.GetBeside() > 0:
 		const advice = "cancel them all, and give the job a timeout so that they do not pile up again"

@@ -1,10 +1,14 @@
 package status
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -29,5 +33,39 @@ func TestACancelThatReachedNoMemberNeedsCaution(t *testing.T) {
 		if got := endedInSilence(x); got != want {
 			t.Errorf("an attempt that ended as %s: %v, want %v", reason, got, want)
 		}
+	}
+}
+
+func TestADrainedMemberIsNotSaidToBeBack(t *testing.T) {
+	c := causeOfMember(api.Member{Name: "w1", Status: api.MemberAlive, Draining: true}, false)
+	if want := "member w1 is drained, and has left work undone"; c.text != want {
+		t.Errorf("got %q, want %q", c.text, want)
+	}
+}
+
+func TestNoRetryIsAdvisedForDeletedMembers(t *testing.T) {
+	s := &survey{members: []api.Member{{Name: "away", Status: api.MemberFailed}, {Name: "left", Status: api.MemberLeft}}}
+	k := &concern{Concern: &orrerypb.Concern{
+		Job: "patch", Culprit: "patch", Execution: 7, Broken: 7, Undone: &orrerypb.Undone{Reason: items.ReasonLeftOut},
+	}}
+	for members, want := range map[string]string{
+		"away":         "to run it on them: orrery execution retry 7",
+		"deleted left": "orrery job dismiss patch --execution 7",
+		"away deleted": "cancel it and dismiss the rest: orrery execution retry 7",
+	} {
+		x := &orrerypb.ExecutionRecord{Id: 7}
+		for _, name := range strings.Fields(members) {
+			x.Lacking = append(x.Lacking, &orrerypb.Item{Text: name})
+		}
+		if got := s.withoutGoneMembers(cureOf(k), k, x).String(); !strings.HasSuffix(got, want) {
+			t.Errorf("%s: got %q, want %q", members, got, want)
+		}
+	}
+}
+
+func TestAdviceForHeldBookingsNamesTheirCommands(t *testing.T) {
+	advice := cureOf(&concern{Concern: &orrerypb.Concern{Kind: attention.Held}}).Advice
+	if !strings.Contains(advice, "release or discard") {
+		t.Errorf("got %q", advice)
 	}
 }

@@ -1,6 +1,10 @@
 package status
 
 import (
+	"slices"
+
+	"github.com/kballard/go-shellquote"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/internal/items"
@@ -11,6 +15,33 @@ import (
 // leftMembersOut reports whether a concern is about the members that were away at the start of an execution.
 func (k *concern) leftMembersOut() bool {
 	return k.GetUndone().GetReason() == items.ReasonAway || k.GetUndone().GetReason() == items.ReasonLeftOut
+}
+
+// withoutGoneMembers corrects the cure of a concern if x, which may be nil, has left out members that have since been
+// deleted or have left. A retry would wait for them without end.
+func (s *survey) withoutGoneMembers(cure api.Cure, k *concern, x *orrerypb.ExecutionRecord) api.Cure {
+	if !k.leftMembersOut() || cure.Action != api.CureRetry || x == nil {
+		return cure
+	}
+	leftOut := items.Lacking(x)
+	for _, row := range items.Filter(items.CurrentRows(x), items.Away.Is) {
+		leftOut = append(leftOut, row.Text)
+	}
+	gone := slices.DeleteFunc(slices.Clone(leftOut), func(name string) bool {
+		return slices.ContainsFunc(s.members, func(m api.Member) bool { return m.Name == name && m.Status != api.MemberLeft })
+	})
+	if len(gone) == 0 {
+		return cure
+	}
+	waits := "a retry would wait for members that are no longer in the cluster (" + api.ListNames(gone) + ")"
+	if len(gone) < len(leftOut) {
+		cure.Advice = waits + "; retry when the others are back, and once it has run on them, cancel it and dismiss the rest"
+		return cure
+	}
+	cure.Action = api.CureDismiss
+	cure.Advice = waits + "; unless they will join again, dismiss the work"
+	cure.Command = shellquote.Join("orrery", "job", "dismiss", k.Job, "--execution", cure.Execution)
+	return cure
 }
 
 // whyItemsAreLeft returns the cause of undone items or members that have not failed in x, or "" for any other concern.

@@ -25,7 +25,7 @@ func (s *survey) adviceForHeld(k *concern) string {
 		return "wait until the archive has been read, which resolves most of these bookings"
 	case restore.HasChanged(settings.Restored, k.Job):
 		return "the job was changed or deleted after the snapshot was taken: repeat that change first; " +
-			"then mark the bookings that already ran as done, and retry or dismiss the others"
+			"then mark the bookings that already ran as done, and release or discard the others"
 	}
 	return ""
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -151,6 +152,37 @@ func cureWithoutRepair(k *concern) api.Cure {
 	}
 	cure.Command = shellquote.Join(command...)
 	return cure
+}
+
+// fromArchive returns a retry instead of the given cure if the failed execution of a concern has left the history, and
+// can be retried from the archive. It does not read the archive, which may be slow or away.
+func (s *survey) fromArchive(cure api.Cure, k *concern, job orrery.Job) api.Cure {
+	work := k.GetUndone()
+	isForgotten := k.Kind == attention.Failed && k.Execution == 0 && work.GetExecution() != 0 && k.Culprit == k.Job
+	if !isForgotten || (cure.Action != api.CureRun && cure.Action != api.CureDismiss) {
+		return cure
+	}
+	hasSecrets := len(work.Values.GetSealed()) > 0
+	isUnarchived := func(need orrery.Need) bool { return gateway.TakesUnarchived(job, need.Job) }
+	lacksInput := work.Chained && (hasSecrets || slices.ContainsFunc(job.Needs, isUnarchived))
+	isOfBooking := work.Booking != "" && !work.Chained // its cure begins with orrery booking retry
+	if lacksInput || isOfBooking {
+		return cure
+	}
+	settings, _ := s.c.Settings() // without them, the given cure holds
+	completeSince := settings.Archive.GetCompleteSinceNs()
+	if settings.Archive.GetLocation() == nil || !settings.Has(feature.ArchivedRepairs) || work.AtNs < completeSince {
+		return cure
+	}
+	advice := "retry it from the archive, which runs only what has not succeeded"
+	if hasSecrets {
+		advice += ", and give its secret values again with -p"
+	}
+	if completeSince != 0 { // that is a time of creation, and only the end of the execution is known
+		advice = "if the archive lacks it, use " + cure.Command + "; otherwise " + advice
+	}
+	id := api.FormatID(work.Execution)
+	return api.Cure{Action: api.CureRetry, Job: k.Job, Execution: id, Advice: advice, Command: "orrery execution retry " + id}
 }
 
 // canRunAgain reports whether a new run can have the same date and values as some work.
