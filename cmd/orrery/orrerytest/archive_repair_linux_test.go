@@ -11,7 +11,9 @@ func TestAnArchivedExecutionIsRepairedOnce_long(t *testing.T) {
 	s.apply(`
 - {name: bill, schedule: "@manually", params: {customer: {}, pin: {secret: true, default: ""}},
    command: "test -e DIR/fixed && echo $customer-$pin >> DIR/billed"}
-- {name: mail, needs: [{job: bill}], overlap: queue, params: {customer: {}}, command: "echo $customer >> DIR/mailed"}`)
+- {name: mail, needs: [{job: bill}], overlap: queue, params: {customer: {}}, command: "echo $customer >> DIR/mailed"}
+- {name: list, schedule: "@manually", command: "echo no list"}
+- {name: load, needs: [{job: list}], each: {shop: {from: list.output}}, command: "echo $shop"}`)
 	s.setArchive()
 	fail := func(values string) string {
 		id := s.id("job run bill " + values)
@@ -46,4 +48,9 @@ func TestAnArchivedExecutionIsRepairedOnce_long(t *testing.T) {
 		s.pipe("", "execution retry "+id, exit.Conflict, "already repaired")
 	}
 	s.untilFile("billed", "c-", "a-", "d-1234")
+
+	s.do("job run list")
+	load := s.latest("load", "failed")
+	s.status("DELETE", "/v1/jobs/load/executions", "Accept", "application/json", "")
+	s.pipe("", "execution retry "+load, exit.Conflict, "that it takes from the jobs before it") // and not: add --yes
 }

@@ -208,9 +208,20 @@ func chooseFailedDates(
 		return nil, orrery.Errorf(orrery.Conflict, "backfill %d has not ended: wait for it, or cancel it", all[0].GetId())
 	}
 	for _, part := range all[0].GetJobs() {
-		if c.SeesJob(part.GetName()) {
-			request.Dates = append(request.Dates, part.GetFailedDates()...)
-			request.OnlyDueNs = append(request.OnlyDueNs, part.GetFailedDueNs()...)
+		if !c.SeesJob(part.GetName()) {
+			continue
+		}
+		request.Dates = append(request.Dates, part.GetFailedDates()...)
+		request.OnlyDueNs = append(request.OnlyDueNs, part.GetFailedDueNs()...)
+		dropped, err := droppedByDisabling(c, all[0].GetId(), part)
+		if err != nil {
+			return nil, err
+		}
+		for _, x := range dropped {
+			request.Dates = append(request.Dates, x.Date)
+			if x.Occurrence != 0 {
+				request.OnlyDueNs = append(request.OnlyDueNs, x.Occurrence)
+			}
 		}
 	}
 	request.OnlyDueNs = ascending(request.OnlyDueNs)

@@ -169,6 +169,7 @@ func readPastDates(
 		past[date] = &pastDate{}
 	}
 	var all []*orrerypb.ExecutionRecord
+	isEnabled := map[uint64]bool{}
 	for _, part := range parts {
 		if !c.SeesJob(part.GetName()) {
 			continue
@@ -187,12 +188,13 @@ func readPastDates(
 			}
 		}
 		all = append(all, kept...)
+		isEnabled[part.GetUid()] = isEnabledNow(c, part)
 	}
 	slices.SortFunc(all, func(x, y *orrerypb.ExecutionRecord) int { return cmp.Compare(x.Id, y.Id) })
 	trees := treesOf(backfill, all)
 	for _, x := range all {
 		if d := past[x.Date]; d != nil && trees[x.Root] {
-			d.add(x, c.Caller().Rights)
+			d.add(x, c.Caller().Rights, isEnabled[x.Uid])
 		}
 	}
 	for _, d := range past {
@@ -201,6 +203,26 @@ func readPastDates(
 		}
 	}
 	return past, nil
+}
+
+// droppedByDisabling returns the executions of a job in a backfill that did not run because the job was disabled,
+// provided that it is enabled again. The backfill does not list their dates as failed.
+func droppedByDisabling(
+	c *gateway.Client, backfill uint64, part *orrerypb.BackfillJob,
+) ([]*orrerypb.ExecutionRecord, error) {
+	if part.GetSkipped()+part.GetCancelled() == 0 || !isEnabledNow(c, part) {
+		return nil, nil
+	}
+	kept, _, err := c.Linearizable().Executions(&orrerypb.ListExecutionsRequest{Job: part.GetName()}, gateway.All)
+	return slices.DeleteFunc(kept, func(x *orrerypb.ExecutionRecord) bool {
+		return x.Backfill != backfill || orrery.Reason(x.Reason) != orrery.ReasonDisabled
+	}), err
+}
+
+// isEnabledNow reports whether the job of a part of a backfill still exists, and is enabled.
+func isEnabledNow(c *gateway.Client, part *orrerypb.BackfillJob) bool {
+	view, err := c.LatestJob(part.GetName())
+	return err == nil && view.GetState().GetUid() == part.GetUid() && !view.GetState().GetDisabled()
 }
 
 // treesOf returns the roots of a backfill's executions. Their trees also have the repairs that people have made since,
@@ -232,9 +254,12 @@ func forgottenDates(backfill uint64, part *orrerypb.BackfillJob, kept []*orreryp
 	return slices.DeleteFunc(slices.Clone(part.FailedDates), func(date int32) bool { return known[date] })
 }
 
-// add takes account of an execution in one of the date's trees.
-func (d *pastDate) add(x *orrerypb.ExecutionRecord, rights orrery.Rights) {
-	notMeant := []orrery.Reason{orrery.ReasonDisabled, orrery.ReasonEarly, orrery.ReasonOver, orrery.ReasonResumed}
+// add takes account of an execution in one of the date's trees. isEnabled is about its job, now.
+func (d *pastDate) add(x *orrerypb.ExecutionRecord, rights orrery.Rights, isEnabled bool) {
+	notMeant := []orrery.Reason{orrery.ReasonEarly, orrery.ReasonOver, orrery.ReasonResumed}
+	if !isEnabled {
+		notMeant = append(notMeant, orrery.ReasonDisabled)
+	}
 	switch {
 	case orrery.Outcome(x.Outcome) == orrery.OutcomeNone:
 		d.open = x.Id

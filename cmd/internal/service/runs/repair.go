@@ -32,7 +32,7 @@ func Retry(
 		r.Values = &orrerypb.Values{} // the leader says why it cannot have any
 	}
 	if invalid == nil {
-		invalid = askOfParents(r)
+		invalid = askOfParents(c, r)
 	}
 	var v verdict
 	if invalid == nil && old != nil && old.RepairedBy == 0 {
@@ -45,6 +45,9 @@ func Retry(
 	v.warn(c)
 	if mayRepair(old, r) && len(r.Items) == 0 {
 		warnOfItems(c, old, changed)
+	}
+	if orrery.Outcome(old.GetOutcome()) == orrery.OutcomeSucceeded && len(r.Items) == 0 {
+		warnOfDismissed(c, old, done.GetExecution())
 	}
 	return parts, done, nil
 }

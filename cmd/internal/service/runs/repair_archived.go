@@ -1,6 +1,8 @@
 package runs
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -10,6 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -81,10 +84,21 @@ func addSequel(c *gateway.Client, x *orrerypb.ExecutionRecord) error {
 const sequelsPerPage = 1000
 
 // askOfParents refuses the retry r of a chained execution from the archive until a person has confirmed it. Whether a
-// command reads the output of its parents cannot be known.
-func askOfParents(r *orrerypb.Repair) error {
+// command reads the output of its parents cannot be known. It does not ask if a confirmation would not help.
+func askOfParents(c *gateway.Client, r *orrerypb.Repair) error {
 	if len(r.Archived.GetParents()) == 0 || r.Confirmed || !needsRepair(r.Archived) {
 		return nil
+	}
+	x := r.Archived
+	if x.DoneBy != 0 || restore.LacksValues(&orrerypb.ExecutionRecord{Given: x.Inherited}) {
+		return nil // the state refuses, and says why
+	}
+	view, _ := latestJobOf(c, x) // the state reports a missing job
+	job := gateway.DefinitionOf(view)
+	isNeeded := func(p *orrerypb.Parent) bool { return p.Several || gateway.TakesUnarchived(job, p.Job) }
+	if slices.ContainsFunc(x.Parents, isNeeded) {
+		return orrery.Errorf(orrery.Conflict, "execution %d is only in the archive, which lacks the output, items or "+
+			"secret results that it takes from the jobs before it; use orrery job run %s", x.Id, cmp.Or(job.Name, x.JobName))
 	}
 	return &gateway.Refusal{Override: api.OverrideConfirmed, Cause: orrery.Errorf(orrery.Conflict,
 		"execution %d is only in the archive, so $ORRERY_PARENT_OUTPUT would be empty in its retry", r.Execution)}

@@ -2,6 +2,7 @@ package runs
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
@@ -35,6 +36,30 @@ func warnOfItems(c *gateway.Client, old *orrerypb.ExecutionRecord, changed map[s
 	if len(changed) > 0 && done > 0 {
 		c.Warn("", "The items or members that have succeeded with the former values do not run again. "+
 			"To run all with the new ones, use orrery execution redo once the retry has succeeded.")
+	}
+}
+
+// warnOfDismissed names the dismissed executions of later jobs that the retry of a success has also retried. first is
+// the first execution that the retry has created.
+func warnOfDismissed(c *gateway.Client, success *orrerypb.ExecutionRecord, first uint64) {
+	view, _ := c.AsMember().PeekJob(success.JobName) // the retry has happened, so no failed read is an error
+	seen := map[string]bool{}
+	for later := slices.Clone(view.GetDependents()); len(later) > 0; later = later[1:] {
+		name := later[0]
+		if seen[name] {
+			continue
+		}
+		seen[name] = true
+		view, _ = c.AsMember().PeekJob(name) // a chain may pass through another team
+		later = append(later, view.GetDependents()...)
+		request := &orrerypb.ListExecutionsRequest{Job: name, Date: success.Date, FromNs: success.CreatedNs}
+		found, _, _ := c.Executions(request, gateway.Range{End: gateway.PageSize})
+		for _, x := range found {
+			if x.Root == success.Root && x.Dismissed && x.RepairedBy >= first {
+				c.Warn("", fmt.Sprintf("This also retries execution %d of %s, which was dismissed. "+
+					"To stop that, run orrery execution cancel %d.", x.Id, name, x.RepairedBy))
+			}
+		}
 	}
 }
 
