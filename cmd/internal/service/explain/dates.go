@@ -61,11 +61,24 @@ func (c Cluster) aboutAwaited(r *orrerypb.ExecutionRecord, job orrery.Job) (text
 			text += fmt.Sprintf(" An execution of %s for %s has ended, but another one that was due by then has not.",
 				name, date)
 		default:
-			text += fmt.Sprintf(" The latest execution of %s for %s ended as %v; %s.",
-				name, date, outcome, howToRepeat(wire.ToJob(view.GetRecord().GetJob()), date))
+			text += fmt.Sprintf(" %s; %s.",
+				c.describeEnd(name, date, outcome), howToRepeat(wire.ToJob(view.GetRecord().GetJob()), date))
 		}
 	}
 	return text + releaseAdvice(r)
+}
+
+// describeEnd says which execution has given a job its outcome for a date. A later success leaves a failure standing if
+// it had other values, or only some items.
+func (c Cluster) describeEnd(job string, date orrery.Date, outcome orrery.Outcome) string {
+	request := &orrerypb.ListExecutionsRequest{Job: job, Date: int32(date), Real: true}
+	latest, _ := c.State.Executions(request, 1) // without it, the sentence is less exact
+	if len(latest) > 0 && latest[0].Date == int32(date) && outcome != orrery.OutcomeSucceeded &&
+		orrery.Outcome(latest[0].Outcome) == orrery.OutcomeSucceeded {
+		return fmt.Sprintf("An execution of %s for %s ended as %v, and the later execution %d has succeeded only for "+
+			"other values or items", job, date, outcome, latest[0].Id)
+	}
+	return fmt.Sprintf("The latest execution of %s for %s ended as %v", job, date, outcome)
 }
 
 // howToRepeat returns a clause with the command that does a job's work for a date again. A job in the middle of a chain
