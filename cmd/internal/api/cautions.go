@@ -13,13 +13,14 @@ import (
 // Releases read some definitions differently from earlier ones, so a write may change more of a job than
 // its text shows.
 
-// MayNeedCaution reports whether [Job.Cautions] may return anything. It needs no stored job.
+// MayNeedCaution reports whether [Job.Cautions] may return anything, or the job sets a history that may be lower
+// than its present one. It needs no stored job.
 func (j *Job) MayNeedCaution() bool {
 	w, _ := j.convert(orrery.ClusterConfig{})
 	hasUnzonedTime := j.StartsAt.Location() == unzoned || j.ExpiresAt.Location() == unzoned
 	mayLoseLegacy := !w.Legacy && w.LegacyChanges() != nil
 	mayGetOtherRules := len(jobs.RuleChanges(w, schedule.Rules6)) > 0
-	return j.explicitZeros() != nil || hasUnzonedTime || mayLoseLegacy || mayGetOtherRules
+	return j.explicitZeros() != nil || j.History != 0 || hasUnzonedTime || mayLoseLegacy || mayGetOtherRules
 }
 
 // Cautions describes the changes that j would make to a stored job only because j is read differently than it

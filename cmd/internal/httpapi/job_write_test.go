@@ -153,3 +153,15 @@ func TestAllErrorsAreReportedTogether(t *testing.T) {
 			"Unable to parse payload: line 1, column 116: [1].retries: found a JSON string: expected a whole number",
 		)
 }
+
+func TestAWriteSaysThatItHasRemovedTheApproval(t *testing.T) {
+	w := newWorld(t)
+	const job = "name: pay\nschedule: '@manually'\ncommand: date\n"
+	w.a.ask("POST", "/v1/jobs", job+"approval: true\n").want(201, "")
+	for _, want := range []bool{true, false} {
+		warning := w.a.ask("POST", "/v1/jobs", job).want(201, "").header.Get("Warning")
+		if strings.Contains(warning, "approval: is removed") != want {
+			t.Errorf("warning %q", warning)
+		}
+	}
+}

@@ -180,10 +180,14 @@ func putConfig(c *call) error {
 	if err != nil {
 		return err
 	}
+	former, _ := c.client().Settings()                    // they only serve a warning
 	if only.version == 0 || only.version == wire.AnyJob { // there always are settings
 		err = c.client().SetConfig(cfg)
 	} else {
 		err = only.explainConflict(c.client().SetConfigIf(cfg, only.version))
+	}
+	if err == nil {
+		c.client().Warn("", settings.Warnings(former.Config, cfg)...)
 	}
 	return c.reply(api.FromConfig(cfg.WithDefaults()), err)
 }

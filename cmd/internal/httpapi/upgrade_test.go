@@ -124,7 +124,8 @@ func TestAPlanSaysWhatAnUnchangedFileChanges(t *testing.T) {
 		`"retry":{"backoff":{"max":"0s"}}`:     "retry.backoff.max: 0 removes",
 		`"expires_at":"2100-01-01T08:00"`:      "expires_at: moves from 2100-01-01T08:00:00Z to 2099-12-31T23:00:00Z",
 		`"expires_at":"2100-02-01T08:00"`:      "", // the file has changed
-		`"history":5`:                          "",
+		`"history":5`:                          "history: is lowered from 100 to 5",
+		`"history":500`:                        "",
 	} {
 		change := w.planOf(job("a", "true", same, field))
 		got := strings.Join(change.Cautions, "\n")

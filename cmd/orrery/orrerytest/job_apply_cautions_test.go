@@ -25,7 +25,8 @@ func TestApplyShowsCautionsFirst(t *testing.T) {
 	for field, want := range map[string]bool{
 		"history: 0":                   true,
 		"expires_at: 2100-01-01T08:00": true,
-		"history: 5":                   false,
+		"history: 5":                   true,
+		"owner: anna":                  false,
 	} {
 		_, stderr, _ := run(
 			t, "name: a\nschedule: '@daily'\ncommand: x\n"+field, "job", "apply", "-f", "-", "--addr", server.URL,

@@ -102,7 +102,7 @@ func (l *List) describe(j *listedJob) api.Change {
 		if read.Job.MayNeedCaution() {
 			shown.Cautions = append(read.Job.Cautions(stored, job, cfg), movedDates(view, job, cfg, l.now)...)
 		}
-		shown.Cautions = append(shown.Cautions, l.repeats.cautions[job.Name]...)
+		shown.Cautions = slices.Concat(shown.Cautions, historyCautions(view, job), l.repeats.cautions[job.Name])
 		ch.job.Former = jobs.Replacing(ch.job, stored, cfg, l.now) // as the leader will
 	}
 	shown.Warnings = slices.Concat(shown.Cautions, leftBehind, l.renamedWarning(job.Name),

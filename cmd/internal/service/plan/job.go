@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/agenda"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -71,6 +73,7 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 		return j, err
 	}
 	c.Warn(j.Name, read.RespellAll(cautions(stored, &read.Job, j.Job, k.Config))...)
+	c.Warn(j.Name, historyCautions(stored.view(), j.Job)...)
 	c.Warn(j.Name, skipWarnings(k, stored.view, j.Job, time.Now())...)
 	c.Warn(j.Name, lostDateWarnings(k, stored.view, j.Job, time.Now())...)
 	c.Warn(j.Name, fitWarnings(members, k, j.Job)...)
@@ -131,6 +134,9 @@ func (j Job) Put(
 	done, err := c.PutJob(put)
 	if err == nil {
 		c.Warn(j.Name, r.cautions[j.Name]...)
+		if gateway.DefinitionOf(j.stored.view()).Approval.Required && !j.Approval.Required {
+			c.Warn(j.Name, "approval: is removed, so executions now start without one; to restore it, write the job with that key")
+		}
 	}
 	if orrery.CodeOf(err) == orrery.Invalid {
 		err = invalidJob(j.Name, err, check.FieldOfAnswer(err.Error()), []api.Mistake{j.source.Mistake(j.Name, err)})
@@ -164,6 +170,22 @@ func cautions(replaced *storedJob, j *api.Job, job orrery.Job, cfg orrery.Cluste
 	return slices.Concat(
 		j.Cautions(stored, job, cfg), movedDates(view, job, cfg, time.Now()), triggerWarnings(stored, job),
 	)
+}
+
+// historyCautions returns a caution if a job keeps fewer executions than the stored one, which is nil for a new job.
+// [api.Job.Cautions] covers history: 0.
+func historyCautions(stored *orrerypb.JobView, job orrery.Job) []string {
+	before := cmp.Or(int(stored.GetRecord().GetJob().GetHistory()), jobs.DefaultHistory)
+	after := cmp.Or(job.History, jobs.DefaultHistory)
+	if stored == nil || after >= before || after == orrery.NoHistory {
+		return nil
+	}
+	which := "except failures, misses and repairs"
+	if after < jobs.DefaultHistory {
+		which = "including failures other than the latest"
+	}
+	return []string{fmt.Sprintf("history: is lowered from %d to %d, which deletes any older executions at once, %s",
+		before, after, which)}
 }
 
 // keepEmptyConcurrency preserves an explicit concurrency of "": Terraform compares it.

@@ -18,7 +18,8 @@ import (
 func lostDateWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job orrery.Job, now time.Time) []string {
 	pauses := k.Pauses.OfJob(job.Name, job.Scope())
 	window, isPaused := pauses.At(now)
-	if !isPaused && !isDoneForToday(job, k.Config, now) { // most writes need no look at the stored job
+	dropsDates := job.Disabled && usesDates(job)
+	if !isPaused && !dropsDates && !isDoneForToday(job, k.Config, now) { // most writes need no look at the stored job
 		return nil
 	}
 	view := stored()
@@ -45,7 +46,14 @@ func lostDateWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job or
 				"dates whose work is still owed stay listed in orrery job attention",
 			window.Pause, head.In(before.Zone()).Format(dueLayout))}
 	}
-	if date := before.DateOf(head); !job.Disabled && isAhead(before, date, now) && hasPassed(after, date, now) {
+	switch date := before.DateOf(head); {
+	case !isAhead(before, date, now):
+	case dropsDates:
+		return []string{fmt.Sprintf(
+			"disabled: the dates from %[1]s on do not run until the job is enabled, and orrery job attention will not list "+
+				"them; to run one: orrery job run %[2]s --date %[1]s",
+			date, job.Name)}
+	case !job.Disabled && hasPassed(after, date, now):
 		return []string{fmt.Sprintf(
 			"schedule: the new due time for %[1]s has passed, so that date does not run; to run it: orrery job run %[2]s --date %[1]s",
 			date, job.Name)}
@@ -53,10 +61,16 @@ func lostDateWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job or
 	return nil
 }
 
-// WarnOfDisabling warns the caller if disabling a job skips due times that a pause holds. Call it before the change.
+// usesDates reports whether a job's own definition shows that a run for one date does not make up for another.
+func usesDates(job orrery.Job) bool {
+	return job.ForDate.Shift() != 0 || job.FinishBy != "" || jobs.ReadsDate(&job)
+}
+
+// WarnOfDisabling warns the caller if disabling a job skips due times that a pause holds, or dates that count. Call it
+// before the change.
 func WarnOfDisabling(c *gateway.Client, name string) {
 	k, err := c.RecentCatalog()
-	if err != nil || len(k.Pauses) == 0 {
+	if err != nil {
 		return
 	}
 	view, err := c.PeekJob(name)

@@ -3,6 +3,7 @@ package plan
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -50,7 +51,35 @@ func skipWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job orrery
 		}
 		warnings = append(warnings, "schedule: the skipped due time "+end.from.In(before.Zone()).Format(dueLayout)+" "+fate)
 	}
+	if !k.Has(feature.MovedSkips) {
+		first, last = skip.From, pause.LastSkipped(skip)
+	}
+	was, is := countDue(before, skip.From, pause.LastSkipped(skip), now), countDue(after, first, last, now)
+	if is > was {
+		count := strconv.Itoa(is)
+		if is == maxCounted {
+			count = "at least " + count
+		}
+		warnings = append(warnings, fmt.Sprintf(
+			"schedule: the pause %[1]s now skips %[2]s due times instead of %[3]d; to choose them again, "+
+				"run orrery resume %[1]s, and then orrery job skip %[4]s", skip.Name, count, was, job.Name))
+	}
 	return warnings
+}
+
+// maxCounted bounds the work of [countDue] for a schedule that is due every second.
+const maxCounted = 1000
+
+// countDue counts the due times from first to last that come after now, up to maxCounted. s may be nil.
+func countDue(s *orrery.Schedule, first, last, now time.Time) (n int) {
+	if s == nil {
+		return 0
+	}
+	from := slices.MaxFunc([]time.Time{first.Add(-1), now}, time.Time.Compare)
+	for due := s.Next(from); !due.IsZero() && !due.After(last) && n < maxCounted; due = s.Next(due) {
+		n++
+	}
+	return n
 }
 
 // warnOfIdleSkips adds a warning to each pause of `orrery job skip` that the list writes, and that skips nothing. That

@@ -54,6 +54,20 @@ func Plan(c *gateway.Client, wanted orrery.ClusterConfig, now time.Time) (api.Se
 	return plan, err
 }
 
+// Warnings returns what a change of the settings means for jobs that are written later. These are no effects of [Plan]:
+// nothing is lost, so a script needs no --yes.
+func Warnings(before, after orrery.ClusterConfig) []string {
+	if before.WithDefaults().LostAfter == after.WithDefaults().LostAfter {
+		return nil
+	}
+	for _, problem := range (orrery.Job{}).Problems(after) {
+		if check.FieldOf(problem) == "kill_grace" {
+			return []string{"from now on, writing a job with the default kill_grace is refused: " + problem.Error()}
+		}
+	}
+	return nil
+}
+
 // change holds the cluster's settings before and after a change, with defaults filled in for unset values.
 type change struct {
 	before, after orrery.ClusterConfig
