@@ -131,7 +131,12 @@ func cureWithoutRepair(k *concern) api.Cure {
 			"then dismiss the rest"
 	case canRunAgain(work) && !k.leftMembersOut(): // a new run would repeat the work of the other members
 		cure = api.Cure{Action: api.CureRun, Job: k.Job, Date: date, Params: shownParams(work.Values)}
-		if !work.Missed {
+		switch {
+		case work.Missed:
+		case work.Execution == 0: // the reader may not see it
+			cure.Advice = "ask a user with the role run in the job's former scope too for a retry, " +
+				"because a new execution repeats any parts that succeeded; or else start over"
+		default:
 			cure.Advice = "it can only be run again from the start, which repeats the parts that succeeded"
 		}
 		command = []string{"orrery", "job", "run", k.Job, "--date", date}
