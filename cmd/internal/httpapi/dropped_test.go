@@ -31,7 +31,7 @@ func TestDroppedWritesAreReportedUntilTheyAreDealtWith(t *testing.T) {
 	w.a.ask("GET", "/v1/status", "").want(200, "job one is missing, because an upgrade to release f67f7f8 dropped a write: to restore it, run orrery job dropped one")
 	w.a.ask("GET", "/v1/dropped-writes", "").want(200, "say two")
 	w.a.ask("PUT", "/v1/jobs/one", `{"schedule":"@daily","command":"say one"}`).want(201, "")
-	w.a.ask("GET", "/v1/status", "").want(200, "jobs with dropped writes: 1;")
+	w.a.ask("GET", "/v1/status", "").want(200, "lost in an upgrade: 1;")
 	w.a.ask("DELETE", "/v1/dropped-writes", "").want(200, "dismissed")
 	w.a.ask("GET", "/v1/dropped-writes", "").want(200, "[]")
 }

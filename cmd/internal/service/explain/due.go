@@ -207,8 +207,9 @@ func (h history) whyNotDue(at time.Time, i int) (text string, decided rule) {
 	schedule := ruleOf("schedule", job.Schedule, false)
 	for other := range h.Versions {
 		if other != i && h.job(other).Schedule != job.Schedule && schedules.IsDueTime(h.schedule(other), at) {
-			return fmt.Sprintf("It %s not due at %s because the job had a different schedule then. The schedule that includes this time, %s, was written at %s.",
-				was, h.formatDue(at), h.job(other).Schedule, formatNanos(h.Versions[other].GetUpdatedNs())), schedule
+			return fmt.Sprintf("It %s not due at %s under the schedule in force at that time. "+
+				"Another version of the job, saved at %s, has the schedule %s, which includes this time.",
+				was, h.formatDue(at), formatNanos(h.Versions[other].GetUpdatedNs()), h.job(other).Schedule), schedule
 		}
 	}
 	switch {

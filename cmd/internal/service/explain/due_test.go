@@ -103,7 +103,7 @@ func TestExplainDue(t *testing.T) {
 				{"2026-12-10 08:00", nightly},
 			},
 			due:  "02:30",
-			text: "It was not due at 2026-12-10 01:30:00Z (02:30 in Europe/Berlin) because the job had a different schedule then. The schedule that includes this time, 0 30 2 * * *, was written at 2026-12-10 08:00:00Z.",
+			text: "It was not due at 2026-12-10 01:30:00Z (02:30 in Europe/Berlin) under the schedule in force at that time. Another version of the job, saved at 2026-12-10 08:00:00Z, has the schedule 0 30 2 * * *, which includes this time.",
 			rule: "schedule: 0 0 5 * * *",
 		},
 		"in UTC": {versions: always, due: "01:45Z",

@@ -93,7 +93,8 @@ func (fix correction) ask(c *gateway.Client, x *orrerypb.ExecutionRecord, retry 
 		return err
 	}
 	cause := orrery.Errorf(orrery.Conflict,
-		"these values are those of execution %d, and would replace the values of execution %d", other, x.Id)
+		"with these parameter values, the retry of execution %d would do the work of execution %d instead, "+
+			"and its own work would no longer be listed", x.Id, other)
 	return &gateway.Refusal{Cause: cause, Override: api.OverrideConfirmed}
 }
 

@@ -130,8 +130,8 @@ func addDropped(c *gateway.Client, s *api.Status) error {
 			"job %s %s, because an upgrade to release f67f7f8 dropped a write: %s", d.Job, d.Effect(), repair)
 	}
 	if len(all) > 0 {
-		droppedWrite.report(s, subject{}, "jobs with dropped writes: %d; see orrery job dropped, "+
-			"or keep them as they are with orrery job dropped --dismiss", len(all))
+		droppedWrite.report(s, subject{}, "jobs with a change that was lost in an upgrade: %d; see orrery job dropped, "+
+			"or accept the jobs as they are with orrery job dropped --dismiss", len(all))
 	}
 	return err
 }
