@@ -112,6 +112,10 @@ func launch(t *testing.T, name string, flags ...string) *member {
 			_ = m.process.Kill()
 			<-ended
 		}
+		// The supervisor and its jobs can outlive the agent, and would write into the folder while it is removed.
+		if err := live.KillMarked("TMPDIR=" + cmd.Dir); err != nil {
+			t.Error(err)
+		}
 		if t.Failed() {
 			t.Logf("the agent said:\n%s", said.String())
 		}

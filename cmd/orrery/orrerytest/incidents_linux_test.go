@@ -187,14 +187,30 @@ func TestTheIncidentsOfADeletedReceiverAreClosedOrReported_long(t *testing.T) {
 	c.untilChat(s, "Closed: backup failed")
 }
 
+// untilCaughtUp waits until a server has applied what the leader has. A read would not show that: the leader may answer it.
+func (s session) untilCaughtUp(server, leader *live.Member) {
+	s.Helper()
+	want, err := leader.Applied(s.Context())
+	if err != nil {
+		s.Fatal(err)
+	}
+	s.poll(func() error {
+		_, metric, _ := strings.Cut(session{s.T, server.URL(), s.dir}.metrics(), "\norrery_raft_applied_index ")
+		var got uint64
+		if _, err := fmt.Sscan(metric, &got); err != nil || got < want {
+			return fmt.Errorf("%s has applied entry %d of %d", server.Name, got, want)
+		}
+		return nil
+	})
+}
+
 func TestASurvivorReportsTheLostQuorum_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
 	cluster, leader := startServers(t, 0)
 	s, c := session{t, leader.URL(), t.TempDir()}, startOnCall(t)
 	c.subscribe(s)
-	survivor := session{t, cluster.Member("m2").URL(), s.dir}
-	survivor.until("secret list", "chat")
+	s.untilCaughtUp(cluster.Member("m2"), leader)
 	cluster.Member("m1").Kill()
 	cluster.Member("m3").Kill()
 	c.untilChat(s, "finds no leader, so jobs may have stopped")
@@ -203,7 +219,7 @@ func TestASurvivorReportsTheLostQuorum_long(t *testing.T) {
 	if err := cluster.Start(); err != nil {
 		t.Fatal(err)
 	}
-	c.untilChat(s, "Resolved: the cluster has no leader")
+	c.untilChat(s, "Resolved: m2 finds no leader")
 	c.untilPaged(s)
 	c.wantEachOpenedOnce(t)
 }
@@ -214,8 +230,7 @@ func TestALeaderResolvesThePageOfASurvivorThatNeverReturns_long(t *testing.T) {
 	cluster, leader := startServers(t, 0)
 	s, c := session{t, leader.URL(), t.TempDir()}, startOnCall(t)
 	c.subscribe(s)
-	survivor := session{t, cluster.Member("m2").URL(), s.dir}
-	survivor.until("secret list", "chat")
+	s.untilCaughtUp(cluster.Member("m2"), leader)
 	cluster.Member("m1").Kill()
 	cluster.Member("m3").Kill()
 	c.untilPaged(s, "problem:no-leader")
@@ -271,7 +286,7 @@ func TestAWeekHasOneMessageForEachProblem_soak(t *testing.T) {
 	for _, server := range cluster.Servers()[1:] {
 		server.Kill()
 	}
-	c.untilChat(s, "the cluster has no leader")
+	c.untilChat(s, "finds no leader")
 	if err := cluster.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -280,7 +295,7 @@ func TestAWeekHasOneMessageForEachProblem_soak(t *testing.T) {
 	s.until("status", "all is well")
 	c.untilPaged(s)
 	c.untilChat(s, "Resolved: backup failed")
-	c.untilChat(s, "Resolved: the cluster has no leader")
+	c.untilChat(s, "Resolved: m1 finds no leader")
 	c.wantEachOpenedOnce(t)
 	if c.opened["job:flaky"] > 0 {
 		t.Error("the flaky job has paged")

@@ -194,6 +194,6 @@ func TestChosenItemsAreRetriedInAllExecutions_long(t *testing.T) {
 	s.write("up", "")
 	s.do("job retry bill --all --item b --item '#0' --wait")
 	s.do("execution why bill --item '#1'", `\bb\b`, "succeeded")
-	s.do("execution list bill --unrepaired", `^ID.*\n.*bad=c.*\nto repair`)
+	s.do("execution list bill --unrepaired", `^ID.*\n.*bad=c.*\nto retry one execution`)
 	s.pipe("", "job retry bill --all --item a --item b", exit.Conflict, "nothing was retried")
 }

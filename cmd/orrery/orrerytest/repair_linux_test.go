@@ -110,8 +110,8 @@ func TestDoneWarnsOfMissingResults_long(t *testing.T) {
 - {name: split, needs: [{job: count}], each: {part: {from: count.parts}}, command: "true"}`)
 	s.do("job run count")
 	s.do("execution done "+s.latest("count", "failed"),
-		`warning: .*job "load", which follows.*rows: missing.*table: missing.*orrery execution retry ID -p rows=VALUE -p table=VALUE`,
-		`warning: .*job "split", which follows.*parts.*orrery job run split --item NAME`)
+		`warning: .*the downstream job "load".*rows: missing.*table: missing.*orrery execution retry ID -p rows=VALUE -p table=VALUE`,
+		`warning: .*the downstream job "split".*parts.*orrery job run split --item NAME`)
 	s.do("execution retry " + s.latest("load", "failed") + " -p rows=3 -p table=a")
 	s.untilFile("loaded", "a/3")
 }

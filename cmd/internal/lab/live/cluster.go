@@ -211,7 +211,7 @@ func (c *Cluster) Close() error {
 		for _, m := range c.machines() {
 			errs = append(errs, m.ThawDisk()) // a process that waits for a frozen disk cannot be killed
 		}
-		errs = append(errs, killMarked(c.marker))
+		errs = append(errs, KillMarked(c.marker))
 		for _, m := range c.machines() {
 			errs = append(errs, m.close())
 		}

@@ -392,7 +392,7 @@ func (m *Member) PowerLoss() error {
 	}
 	others := m.cluster.Names()
 	m.cluster.Links.Cut(m.powerCut(), append(Pairs([]string{m.Name}, others), Pairs(others, []string{m.Name})...)...)
-	if err := killMarked(m.marker()); err != nil {
+	if err := KillMarked(m.marker()); err != nil {
 		return err
 	}
 	if l := m.current(); l != nil {

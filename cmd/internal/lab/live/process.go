@@ -155,8 +155,8 @@ func allPIDs() []int {
 	return pids
 }
 
-// killMarked kills all processes with marker in their environment, including any that start meanwhile.
-func killMarked(marker string) error {
+// KillMarked kills all processes with marker in their environment, including any that start meanwhile.
+func KillMarked(marker string) error {
 	const rounds = 2000 // ten seconds on an idle machine; on a busy one, the search alone can take that long
 	for round := 1; ; round++ {
 		pids := marked(marker)
