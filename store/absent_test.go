@@ -1,9 +1,11 @@
 package store
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
@@ -55,6 +57,9 @@ func TestARetryRunsOnlyOnTheMembersThatHaveNotCaughtUp(t *testing.T) {
 	p.expect("assign 1 on=m1 away=m2,m3", "sweep report")
 	p.expect("run sweep items=m2", "sweep@m2 report")
 	p.attention("sweep missed: 1")
+	if lacking := items.Lacking(p.wholeExecution(1)); !slices.Equal(lacking, []string{"m3"}) {
+		t.Errorf("the execution lacks %q, want only m3", lacking)
+	}
 	p.expect("retry 1", "sweep@m3")
 	p.attention("")
 }

@@ -311,6 +311,24 @@ func testRetryAfterSuccess(t *testing.T, m *podMember) {
 	m.expectClean(1)
 }
 
+// The retry sees the earlier pod running, but it succeeds before the retry's delete arrives.
+func testSuccessBeforeTheDelete(t *testing.T, m *podMember) {
+	m.begin(m.order(1, awaitFile))
+	m.crash()
+	deletion := m.hold("delete", "pods")
+	other := newPodMember(t, m.ns, "m2")
+	retry := m.order(2, awaitFile)
+	asRetry(retry.Run)
+	other.Start(retry)
+	m.await(deletion.Reached())
+	m.unblock()
+	m.awaitEnded()
+	deletion.Release()
+	other.expect(2, "", "of an earlier attempt has succeeded")
+	m.boot()
+	m.expectClean(1)
+}
+
 // While requests, answers and supervisors are lost, an attempt either has its own exit code and output, or never ran.
 func testLossyAPI(t *testing.T, m *podMember) {
 	const waves, size = 4, 8

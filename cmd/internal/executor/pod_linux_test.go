@@ -43,6 +43,7 @@ func TestPods_kubernetes(t *testing.T) {
 		"drained while it starts":   testDrainedWhileStarting,
 		"evicted by its node":       testEvictedByNode,
 		"a retry after a success":   testRetryAfterSuccess,
+		"success before the delete": testSuccessBeforeTheDelete,
 		"a lost pod with the turn":  testLostPodIsStoppedFirst,
 		"evicted or deleted":        testPodEvicted,
 		"restarts":                  testPodSurvives,
