@@ -11536,7 +11536,7 @@ func (x *JobState) GetByHand() []*SuccessByHand {
 	return nil
 }
 
-// SuccessByHand is a success of a job's regular work, which a person has asked for while a due time was overdue.
+// SuccessByHand is a whole or partial success of a job's regular work, which a person has asked for while a due time was overdue.
 type SuccessByHand struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Execution     uint64                 `protobuf:"varint,1,opt,name=execution,proto3" json:"execution,omitempty"`

@@ -141,15 +141,22 @@ func (r *reader) takerOf(x *execution) (y *execution) {
 }
 
 // runByHandFor returns an execution that makes up for the catch-up x, or nil: a person has asked for the same work since
-// x was due, and that has succeeded or is still open.
+// x was due, and that has done work or is still open.
 func (r *reader) runByHandFor(x *execution) *execution {
 	for _, y := range slices.Backward(x.job.executions) {
 		isByHand := y.original().cause != orrery.CauseChain && r.isAskedFor(y) && y.created.stamp >= x.due
-		if isByHand && y.covers(x.task) && (y.outcome == orrery.OutcomeSucceeded || !y.closed.happened()) {
+		if isByHand && y.covers(x.task) && (y.hasDoneWork() || !y.closed.happened()) {
 			return y
 		}
 	}
 	return nil
+}
+
+// hasDoneWork reports whether x has succeeded, or is no repair and has failed for only some of its items or members.
+func (x *execution) hasDoneWork() bool {
+	hasFailed := (x.outcome == orrery.OutcomeFailed || x.outcome == orrery.OutcomeLost) && x.repairs == nil
+	isSuccess := func(a *attempt) bool { return a.outcome == orrery.OutcomeSucceeded }
+	return x.outcome == orrery.OutcomeSucceeded || (hasFailed && slices.ContainsFunc(x.attempts, isSuccess))
 }
 
 // adoptedBy returns the ends in the chain that has done the work which x marks as done, latest first.

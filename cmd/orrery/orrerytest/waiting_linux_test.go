@@ -203,9 +203,10 @@ func TestAManualRunMakesUpForTheDueTimeThatAPauseHolds_long(t *testing.T) {
 - {name: bill, %[1]s, params: {c: {default: all}}, history: 0, command: "echo bill >> DIR/ran"}
 - {name: repaired, %[1]s, command: "test -e DIR/up"}
 - {name: backfilled, %[1]s, command: "true"}
+- {name: partly, %[1]s, each: {c: [a, b]}, command: "test $c = a"}
 - {name: one, %[1]s, params: {c: {default: all}}, command: "true"}
 - {name: rejected, %[1]s, approval: true, command: "true"}`, dailyDueSoon()))
-	s.until("resume hold --dry-run -o json", `"due": 5`)
+	s.until("resume hold --dry-run -o json", `"due": 6`)
 	s.do("job run bill -p c=all")
 	s.untilFile("ran", "bill")
 	s.pipe("", "job run repaired --wait", exit.Failed)
@@ -213,16 +214,33 @@ func TestAManualRunMakesUpForTheDueTimeThatAPauseHolds_long(t *testing.T) {
 	s.do("job retry repaired --wait")
 	_, today := noonZone()
 	s.do("job backfill backfilled --wait --from " + today(0) + " --to " + today(0))
+	s.pipe("", "job run partly --wait", exit.Failed)
 	s.do("job run one -p c=acme --wait")
 	s.do("execution reject --yes " + s.id("job run rejected"))
 
 	s.do("resume hold --missed once")
-	for _, job := range []string{"repaired", "backfilled"} {
+	for _, job := range []string{"repaired", "backfilled", "partly"} {
 		s.until("execution list --skipped "+job, "replaced.*catch_up")
 	}
+	s.do("job attention partly", "orrery execution retry")
 	s.until("execution list one", "succeeded.*catch_up")
 	s.until("execution list rejected", "queued.*catch_up")
 	s.untilFile("ran", "bill")
+}
+
+func TestABackfillLeavesOutADueTimeThatWaitsForAMember_long(t *testing.T) {
+	s := newSession(t)
+	jobs := `{name: dump, ` + dailyDueSoon() + `, tags: {%s}, params: {c: {default: all}}, command: "true"}`
+	s.apply(fmt.Sprintf(jobs, "host: away"))
+	waits := "still waits to start as execution " + s.latest("dump", "queued")
+	_, today := noonZone()
+	backfill := "job backfill dump --to " + today(0) + " --from "
+	s.pipe("", backfill+today(0), exit.Conflict, "nothing to backfill.*"+waits)
+	s.neverSays(backfill+today(0)+" -p c=acme --dry-run", waits)
+	s.do(backfill+today(-1), waits+", so the backfill leaves that work out")
+	s.apply(fmt.Sprintf(jobs, ""))
+	s.until("job backfill dump -o json", `"total": 1`, `"succeeded": 1`)
+	s.until("execution list dump", "succeeded.*(schedule|catch_up)")
 }
 
 func TestAManualRunAsksAboutADueTimeThatWaitsForAMember_long(t *testing.T) {

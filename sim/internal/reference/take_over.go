@@ -121,7 +121,7 @@ func (r *Run) noteTakenOver() {
 	}
 }
 
-// yieldToManual skips the new catch-up r if a person has run its date since it was due, and that run has succeeded or is
+// yieldToManual skips the new catch-up r if a person has run its date since it was due, and that run has done work or is
 // still open. One run makes up for only one due time: the latest of its date before it. It reports whether r is skipped.
 func (s *Scheduler) yieldToManual(r *Run) bool {
 	j := r.Job
@@ -135,7 +135,7 @@ func (s *Scheduler) yieldToManual(r *Run) bool {
 		}
 		isCandidate := by.Job == j && by.Created < until && by.isWholeByHand() && by.does(r)
 		isUnderWay := by.Phase != Closed && by.stopping == "" && (r.yieldedTo == nil || r.yieldedTo.Phase != Closed)
-		if isCandidate && (by.Outcome == Succeeded || isUnderWay) {
+		if isCandidate && (by.hasDoneWork() || isUnderWay) {
 			r.yieldedTo = by
 		}
 	}
@@ -144,6 +144,12 @@ func (s *Scheduler) yieldToManual(r *Run) bool {
 	}
 	s.close(r, Skipped, "replaced")
 	return true
+}
+
+// hasDoneWork reports whether r has succeeded, or is no repair and has failed for only some of its parts.
+func (r *Run) hasDoneWork() bool {
+	hasFailed := (r.Outcome == Failed || r.Outcome == Lost) && r.repairs == nil
+	return r.Outcome == Succeeded || (hasFailed && slices.ContainsFunc(r.Parts, (*Part).succeeded))
 }
 
 // isWholeByHand reports whether a person has asked for r, or for the run that it retries, and r is for all its items.

@@ -3,6 +3,7 @@ package owed
 import (
 	"slices"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -12,7 +13,9 @@ import (
 
 // A pause holds the due time of 02:00, and at 03:00 a person runs the job by hand. The catch-up after the pause would
 // do the same work, so it is skipped. That is decided only when the catch-up fires, because until then the manual run
-// may fail or be cancelled. A run from before the due time makes up for nothing, just as without a pause.
+// may fail or be cancelled. If it has failed for only some items or members, the catch-up is skipped too: it would repeat
+// the others, and the failure stays listed for its retry. A run from before the due time makes up for nothing, just as
+// without a pause.
 
 // maxByHand bounds the successes that a job remembers. It covers a daily job that is paused for two months.
 const maxByHand = 64
@@ -46,16 +49,26 @@ func isRegularByHand(tx *txn.Tx, x *txn.Execution) bool {
 		!x.Redoes && isAskedFor(tx, x)
 }
 
-// noteByHand remembers the success x if it may make up for a due time that is not decided yet. The history may be too
-// short for that.
+// noteByHand remembers the closed execution x if it may make up for a due time that is not decided yet. The history may
+// be too short for that.
 func noteByHand(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	wasOverdue := facts.IsDue(facts.NextDue(j.JobState), x.CreatedNs)
-	if !wasOverdue || !tx.Has(feature.RunsByHand) || !isRegularByHand(tx, x) {
+	if !wasOverdue || !tx.Has(feature.RunsByHand) || !isRegularByHand(tx, x) || !hasDoneWork(tx, x) {
 		return
 	}
 	j.ByHand = append(j.ByHand, &orrerypb.SuccessByHand{Execution: x.Id, Date: x.Date, CreatedNs: x.CreatedNs})
 	j.ByHand = j.ByHand[max(0, len(j.ByHand)-maxByHand):]
 	tx.SaveJob(j)
+}
+
+// hasDoneWork reports whether x has succeeded, or is no repair and has failed for only some of its items or members.
+func hasDoneWork(tx *txn.Tx, x *txn.Execution) bool {
+	if !facts.IsFailure(x.Outcome) || x.Repairs != 0 {
+		return x.Outcome == uint32(orrery.OutcomeSucceeded)
+	}
+	return slices.ContainsFunc(tx.Slots(x), func(slot *orrerypb.SlotRecord) bool {
+		return slot.Outcome == uint32(orrery.OutcomeSucceeded)
+	})
 }
 
 // ForgetByHand drops the successes that can make up for no due time any more, after the head of j has moved.

@@ -34,10 +34,10 @@ func Track(tx *txn.Tx, j *txn.Job, x *txn.Execution) (settled Settled) {
 	settleItems(tx, j, x, &settled)
 	since := leftOutSince(tx, j, x)
 	settleMembers(tx, j, x)
+	noteByHand(tx, j, x)
 	if x.Outcome == uint32(orrery.OutcomeSucceeded) {
 		trackSuccess(tx, j, x, &settled)
 		trackAwayMembers(tx, j, x, since)
-		noteByHand(tx, j, x)
 		return settled
 	}
 	switch former := continuedRecord(tx, j, x); {

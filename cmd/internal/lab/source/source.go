@@ -38,7 +38,7 @@ func Find(ctx context.Context) (Tree, error) {
 	}
 	info, ok := debug.ReadBuildInfo()
 	if !ok || info.Main.Path != Module || info.Main.Sum == "" {
-		return Tree{}, fmt.Errorf("Orrery's source code is needed, but was not found: "+
+		return Tree{}, fmt.Errorf("the source code of Orrery is needed, but was not found: "+
 			"run this command in a git checkout of %s", Module)
 	}
 	return fetch(ctx, info.Main.Version)

@@ -121,7 +121,9 @@ func (r *repeats) examine(stored *orrerypb.JobView, edited orrery.Job, cfg orrer
 	}
 	isTryOut := former.Schedule != edited.Schedule && (due.Sub(r.now) <= tryOutWithin || wasTryOut(stored, last))
 	fate := "and is not skipped; if it must not run, use orrery job skip " + edited.Name + " after this change"
-	if joinsSkip && !isTryOut && !edited.Disabled && r.maySkip(former.Scope()) {
+	if isTryOut {
+		fate = "which is accepted while you try a job out, " + fate
+	} else if joinsSkip && !edited.Disabled && r.maySkip(former.Scope()) {
 		r.skips[edited.Name] = due
 		name := pauses.SkipName(r.client, r.catalog, edited.Name, former.Scope())
 		fate = "so it is skipped; to let it run, use orrery resume " + name + " after this change"

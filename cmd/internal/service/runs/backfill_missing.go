@@ -164,8 +164,11 @@ func wasPassedOver(x *orrerypb.ExecutionRecord) bool {
 		return false
 	}
 	outcome := orrery.Outcome(x.Outcome)
-	hasStarted := len(x.Slots) > 0 || x.Progress.GetStarted() > 0
-	return (outcome == orrery.OutcomeSkipped || outcome == orrery.OutcomeCancelled) && !hasStarted && !x.Dismissed
+	return (outcome == orrery.OutcomeSkipped || outcome == orrery.OutcomeCancelled) && !hasStarted(x) && !x.Dismissed
+}
+
+func hasStarted(x *orrerypb.ExecutionRecord) bool {
+	return len(x.Slots) > 0 || x.Progress.GetStarted() > 0
 }
 
 // withDefaults returns the value of each parameter that is not secret: the given one, or else the default.

@@ -67,8 +67,8 @@ export const consequences = (a) => [a.stranded?.length
     : null,
   a.cure.advice && h("p", {class: "soft"}, sentence(a.cure.advice)),
   a.cure.newer_success
-    && h("p", {class: "soft"}, `Execution ${a.cure.newer_success} succeeded later, but it did different work. `,
-      `If it has replaced this work, mark execution ${a.cure.execution} as done, which starts any later jobs.`),
+    && h("p", {class: "soft"}, `Execution ${a.cure.newer_success} succeeded later, for different work. `,
+      `If it replaces this work, mark this as done.`),
   a.more && h("p", null, h("a", {href: jobAddress(a.job)}, `${a.more} more for this job`)), whoKnows(a.acknowledged)];
 
 /**
