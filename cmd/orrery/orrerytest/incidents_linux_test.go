@@ -114,7 +114,8 @@ func startServers(t *testing.T, workers int) (*live.Cluster, *live.Member) {
 		t.Fatal(err)
 	}
 	cluster, err := live.New(live.Options{
-		Programs: programs, Servers: 3, Agents: workers, Direct: true, Tags: map[string]map[string]string{"m4": {"role": "db"}},
+		Programs: programs, Servers: 3, Agents: workers, Direct: true,
+		Tags: map[string]map[string]string{"m1": {"role": "web"}, "m4": {"role": "db"}},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -267,7 +268,11 @@ func TestAWeekHasOneMessageForEachProblem_soak(t *testing.T) {
 		fmt.Fprintf(&jobs, "- {name: db-%d, schedule: \"@every 5s\", tags: {role: db}, overlap: skip, command: sleep 4}\n", i)
 	}
 	s.apply(jobs.String() + `
-- {name: flaky, schedule: "@every 2s", command: "rm DIR/flaked || { touch DIR/flaked; false; }", notify: {alert_after_failures: 3}}
+- name: flaky
+  schedule: "@every 2s"
+  tags: {role: web} # m1 never fails, so no attempt is lost between two failures
+  command: "flock DIR sh -c 'rm DIR/flaked || { touch DIR/flaked; false; }'"
+  notify: {alert_after_failures: 3}
 - {name: backup, schedule: "@every 5s", command: "seq 200; test -e DIR/mended || { echo no space left >&2; false; }"}`)
 
 	c.untilPaged(s, "backup")

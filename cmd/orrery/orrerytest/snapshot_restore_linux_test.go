@@ -30,6 +30,28 @@ func (s session) save() string {
 	return path
 }
 
+func TestARestoreKeepsFailuresSettled_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(`
+- {name: plain, schedule: "@manually", command: "test -e DIR/up"}
+- {name: items, schedule: "@manually", each: {c: [a, b]}, command: "test -e DIR/up"}
+- {name: booked, schedule: "@manually", command: "test -e DIR/up"}`)
+	for _, run := range []string{"plain", "items", "booked --key k"} {
+		s.pipe("", "job run --wait "+run, exit.Failed)
+	}
+	snapshot := s.save()
+	s.write("up", "")
+	s.do("job run plain --wait")
+	s.do("job run items --item a --wait")
+	s.do("job dismiss booked --all")
+
+	s.restore(snapshot)
+	s.pipe("", "job retry plain", exit.Conflict)
+	s.pipe("", "job retry items --item a", exit.Conflict)
+	s.do("job retry items --item b --wait")
+	s.do("booking list booked --failed -o json", `^\[\]`)
+}
+
 func TestARestoreChargesNobodyTwice_long(t *testing.T) {
 	old := newSession(t)
 	old.apply(chargeJob + `

@@ -169,7 +169,16 @@ func (c *pairCase) play() {
 // fail starts the work, and waits for its failure.
 func (c *pairCase) fail() {
 	c.attempt(c.kind.start)
-	c.failed = c.latestFailure(c.job)
+	c.poll(func() error { // not with the command line: cobra never frees its commands, and thousands of cases poll
+		var all []api.Execution
+		c.get("/v1/executions?job="+c.job, &all)
+		i := slices.IndexFunc(all, func(x api.Execution) bool { return x.State == "failed" })
+		if i < 0 {
+			return fmt.Errorf("%s has not failed", c.job)
+		}
+		c.failed = all[i].ID
+		return nil
+	})
 	c.poll(c.checkIdle) // a booking may have started late
 }
 

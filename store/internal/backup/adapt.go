@@ -213,6 +213,7 @@ func (r *restorer) settleWork() {
 		// Known outcomes come first: only an execution that is still open afterwards can be in doubt.
 		r.replayEnds(tx)
 		r.witnesses.eachTrackedJob(tx, keepUndone)
+		keepSettlements(tx, r.witnesses)
 		r.settleExecutions(tx)
 		r.witnesses.eachTrackedJob(tx, keepDateOutcomes)
 		// Bookings follow executions, because cancelling an execution makes its booking wait again.

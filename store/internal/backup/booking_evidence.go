@@ -74,8 +74,22 @@ func (r *restorer) learnFromEnds(tx *txn.Tx) {
 			default:
 				accepted := restore.AcceptedBooking(r.witnesses.evidence, uid, key)
 				adoptBooking(tx, r.notes, j, key, withRequest(jobs[uid].Bookings[key], accepted), true)
+				dismissIfDone(tx, j, key)
 			}
 		}
+	}
+}
+
+// dismissIfDone takes a failed booking off the list if another execution has done its work. That execution has been
+// replayed before the booking was known, and so could not do this itself.
+func dismissIfDone(tx *txn.Tx, j *txn.Job, key string) {
+	b := load.Booking(tx.KV, j.Uid, key)
+	if !facts.IsFailure(b.GetOutcome()) || b.Dismissed {
+		return
+	}
+	if x := bookings.LatestRun(tx, j, key, b); x != nil && x.DoneBy != 0 {
+		bookings.Dismiss(tx, j, key)
+		tx.SaveJob(j)
 	}
 }
 
@@ -100,7 +114,7 @@ func withRequest(ended *orrerypb.Booking, accepted *orrerypb.Accepted) *orrerypb
 //
 // sameHistory says that the witness continues the backup's history. A booking that has ended in the restored state is
 // then updated too, in two cases: b has a later execution, such as the retry of a failure, or b shows that the same
-// execution has succeeded after all.
+// execution has succeeded after all, or was dismissed.
 func adoptBooking(tx *txn.Tx, notes *bookingNotes, j *txn.Job, key string, b *orrerypb.Booking, sameHistory bool) {
 	former := load.Booking(tx.KV, j.Uid, key)
 	switch {
@@ -112,8 +126,8 @@ func adoptBooking(tx *txn.Tx, notes *bookingNotes, j *txn.Job, key string, b *or
 		notes.addEnded(j.Uid, key, pick.If(b.Execution != 0, restore.HasRun, restore.Cancelled))
 	case former.Outcome == 0, !sameHistory, b.Execution < former.Execution:
 		return
-	case b.Execution == former.Execution && b.Outcome != uint32(orrery.OutcomeSucceeded):
-		// The same execution is only news if it has succeeded after all, as a lost execution can.
+	case b.Execution == former.Execution && b.Outcome != uint32(orrery.OutcomeSucceeded) && !b.Dismissed:
+		// The same execution is only news if it was dismissed, or has succeeded after all, as a lost execution can.
 		return
 	}
 	if b.Outcome == 0 { // the booking's execution was still open, and was not carried over

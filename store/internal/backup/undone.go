@@ -6,12 +6,14 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/history"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/owed"
+	"github.com/orrery-scheduler/orrery/store/internal/peek"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -99,6 +101,34 @@ func keepUndone(tx *txn.Tx, state *orrerypb.JobState, known *undoneWork) {
 	}
 	history.Trim(tx, j)
 	tx.SaveJob(j)
+}
+
+// settlementFields are the fields of an execution that say that the work which it has left needs no retry.
+var settlementFields = peek.FieldsOf((*orrerypb.ExecutionRecord)(nil), "dismissed", "done_by", "done_elsewhere")
+
+// keepSettlements marks the executions whose work has been dismissed, or done by another execution, since the cluster's
+// own backup. Otherwise `job retry` would take them for open failures, and run that work.
+func keepSettlements(tx *txn.Tx, w *witnesses) {
+	if !w.ownBackup || !tx.Has(feature.RestoredWork) {
+		return
+	}
+	for _, value := range w.replaced.closed {
+		if !peek.HasAny(value, settlementFields...) {
+			continue
+		}
+		known := new(orrerypb.ExecutionRecord)
+		records.Decode(value, known)
+		x := tx.Execution(known.Id)
+		if x == nil || x.Outcome != known.Outcome || restore.FirstCreatedNs(x.ExecutionRecord) != restore.FirstCreatedNs(known) {
+			continue
+		}
+		x.Dismissed = known.Dismissed
+		x.DoneBy = known.DoneBy
+		x.DoneElsewhere = known.DoneElsewhere
+		x.Carried = known.Carried // with the results of those items
+		x.ByMember = known.ByMember
+		tx.SaveExecution(x)
+	}
 }
 
 // keepDateOutcomes copies the outcomes of recent dates from the replaced state, if others list the job in wait_for.
