@@ -30,8 +30,9 @@
 // The package assigns these fields of ExecutionRecord, in stored records or in copies:
 //
 //	ArchiveRow Aside Author Backfill ByIndex ByMember Cancelling Carried CarriedOver
-//	Chosen ClosedNs Completes CreatedNs Date DueNs FirstCreatedNs FollowUp Forced
-//	FormerOutcome Given Inherited JobName JobVersion Members Missed OfMembers Others
-//	Outcome Parallel Parents Reason RepairedBy Repairs RepairsBooking Rerun Root
-//	SharedGiven Total Uid UnderQuota Undone Values Waiver
+//	Chosen ClosedNs Completes CreatedNs Date Dismissed DoneBy DoneElsewhere DueNs
+//	FirstCreatedNs FollowUp Forced FormerOutcome Given Inherited JobName JobVersion Members
+//	Missed OfMembers Others Outcome Parallel Parents Reason RepairedBy Repairs
+//	RepairsBooking Rerun Root SharedGiven Total Uid UnderQuota Undone Values
+//	Waiver
 package backup
