@@ -68,14 +68,16 @@ func TestALongLeaseEndsWhenServersJoin_soak(t *testing.T) {
 	if err := errors.Join(c.Member("m2").Start(), c.Member("m3").Start()); err != nil {
 		t.Fatal(err)
 	}
-	c.eventually("three servers vote", func() error {
-		var peers []struct{ Voter bool }
-		c.call("GET", "/v1/raft/peers", nil, &peers)
-		if len(peers) < 3 || !peers[0].Voter || !peers[1].Voter || !peers[2].Voter {
-			return fmt.Errorf("the servers are %+v", peers)
-		}
-		return nil
-	})
+	for _, m := range c.Servers() { // a server that knows only two voters cannot do without the first
+		c.eventually(m.Name+" knows three voters", func() error {
+			var peers []struct{ Voter bool }
+			err := m.Call(t.Context(), "GET", "/v1/raft/peers", nil, &peers)
+			if err == nil && (len(peers) < 3 || !peers[0].Voter || !peers[1].Voter || !peers[2].Voter) {
+				return fmt.Errorf("the servers are %+v", peers)
+			}
+			return err
+		})
+	}
 	first.Kill()
 	c.twice("grown", over)
 }
