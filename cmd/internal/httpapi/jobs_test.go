@@ -493,7 +493,9 @@ func TestListsLongerThanAPage_long(t *testing.T) {
 	for i := range 2345 {
 		jobs = append(jobs, job(fmt.Sprintf("job-%04d", i), "true"))
 	}
-	w.a.ask("POST", "/v1/jobs:apply", "["+strings.Join(jobs, ",")+"]").want(200, `"applied":true`)
+	for some := range slices.Chunk(jobs, 200) { // under the race detector, one write of all outlasts its timeout
+		w.a.ask("POST", "/v1/jobs:apply", "["+strings.Join(some, ",")+"]").want(200, `"applied":true`)
+	}
 	for query, n := range map[string]int{
 		"":                      2345,
 		"?_sort=next":           2345,
