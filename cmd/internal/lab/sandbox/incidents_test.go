@@ -22,7 +22,7 @@ func readFile(t *testing.T, path string) string {
 func TestBothHalvesOfIncidentsMatchCanBreak_long(t *testing.T) {
 	r := run(t, engine(t), readFile(t, "../../../../scenarios/must-fail/address-per-server.scenario"), 1, sim.Options{})
 	got := r.evidenceAgainst(string(scenario.IncidentsMatch))
-	for _, want := range []string{`pager got "opened job:backup" twice`, "job:sync was still open at pager"} {
+	for _, want := range []string{"job:backup was opened twice at pager", "job:sync was still open at pager"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("no evidence says %q:\n%s", want, got)
 		}
