@@ -3,7 +3,7 @@
 import {run} from "./actions.js";
 import {get} from "./api.js";
 import {h} from "./dom.js";
-import {action, executionAddress, jobAddress, jobLink, time} from "./parts.js";
+import {action, executionAddress, jobAddress, jobLink, signedBadge, time} from "./parts.js";
 import {may} from "./state.js";
 
 /** @typedef {import("../api").Attention} Attention */
@@ -38,18 +38,15 @@ export const predicate = (a) =>
  * kindBadge names the kind; it is grey once acknowledged.
  * @param {Attention} a
  */
-export const kindBadge = (a) => h("span",
-  {class: `badge ${
-     a.acknowledged ? ""
-       : a.kind === "approval"
-       ? "is-queued"
-       : "is-failed"}`},
-  h("span", {class: "sign", "aria-hidden": "true"},
-    a.acknowledged ? "✓"
-      : a.kind === "failed"
-      ? "✕"
-      : "!"),
-  kinds[a.kind]?.[0] ?? a.kind, a.owed && a.kind !== "late" && ", owed");
+export const kindBadge = (a) => signedBadge(a.acknowledged ? ""
+    : a.kind === "approval"
+    ? "is-queued"
+    : "is-failed",
+  a.acknowledged ? "✓"
+    : a.kind === "failed"
+    ? "✕"
+    : "!",
+  [kinds[a.kind]?.[0] ?? a.kind, a.owed && a.kind !== "late" && ", owed"]);
 
 /**
  * sentence makes one of a clause. A first word that may be a name or a host stays as it is.
@@ -68,7 +65,7 @@ export const consequences = (a) => [a.stranded?.length
   a.cure.advice && h("p", {class: "soft"}, sentence(a.cure.advice)),
   a.cure.newer_success
     && h("p", {class: "soft"}, `Execution ${a.cure.newer_success} succeeded later, for different work. `,
-      `If it replaces this work, mark this as done.`),
+      `If it replaces this work, mark this as done, which starts any later jobs.`),
   a.more && h("p", null, h("a", {href: jobAddress(a.job)}, `${a.more} more for this job`)), whoKnows(a.acknowledged)];
 
 /**

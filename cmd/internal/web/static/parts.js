@@ -160,14 +160,22 @@ export function withoutFields({warnings = [], warning_parts: all = []}) {
 }
 
 /**
+ * signedBadge is a label behind a sign, which screen readers leave out.
+ * @param {string} style a class, such as "is-failed"
+ * @param {string} sign
+ * @param {Child} label
+ */
+export const signedBadge = (style, sign, label) =>
+  h("span", {class: `badge ${style}`}, h("span", {class: "sign", "aria-hidden": "true"}, sign), label);
+
+/**
  * badge is a state in a word and a sign.
  * @param {string} state
  * @param {Child} [text] replaces the label
  */
 export const badge = (state, text) => {
   const [sign, word] = stateLabel(state);
-  return h(
-    "span", { class: `badge is-${state}` }, h("span", { class: "sign", "aria-hidden": "true" }, sign), text ?? word);
+  return signedBadge(`is-${state}`, sign, text ?? word);
 };
 
 /**
