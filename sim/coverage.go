@@ -56,6 +56,7 @@ const (
 	probeBackfillUndone = "backfill-left-undone"
 	probeRepairYielded  = "repair-taken-over"
 	probeCatchUpYielded = "catch-up-taken-over"
+	probePartlyMadeUp   = "catch-up-partly-done"
 	probeTakenOver      = "retry-taken-over"
 	probeRepeatStopped  = "late-success-spared"
 	probeAdopted        = "mark-after-other-run"
@@ -122,6 +123,7 @@ var ownProbes = orrery.Probes{
 	{Name: probeTakenOver, Component: "cluster", Marks: "a manual run took over from an automatic retry"},
 	{Name: probeRepairYielded, Component: "cluster", Marks: "a manual run took over from a waiting repair"},
 	{Name: probeCatchUpYielded, Component: "cluster", Marks: "a manual run made up for a catch-up"},
+	{Name: probePartlyMadeUp, Component: "cluster", Marks: "a partly failed manual run made up for a catch-up"},
 	{Name: probeRepeatStopped, Component: "cluster", Marks: "a repair that had begun left out what had succeeded late"},
 	{Name: probeAdopted, Component: "cluster", Marks: "work that another chain had done was marked as done"},
 	{Name: probeOutdated, Component: "cluster", Marks: "a repair left the success of a later job listed as undone"},
@@ -189,13 +191,22 @@ func (w *World) checkCommandProbes(c *promise.Commit) {
 			w.probe(probeDropReported)
 		case e.GetKind() == store.EventExecutionClosed && !isRoutine,
 			e.GetKind() == store.EventSkipped && orrery.Reason(e.GetReason()) == orrery.ReasonReplaced:
-			get := &orrerypb.Request_GetExecution{GetExecution: &orrerypb.GetExecutionRequest{Id: e.GetExecution()}}
-			for _, x := range w.replica.Answer(&orrerypb.Request{Body: get}).GetExecutions() {
+			if x := w.storedExecution(e.GetExecution()); x != nil {
 				w.checkWorkProbes(x)
 				w.checkRepeatProbes(x)
 			}
 		}
 	}
+}
+
+// storedExecution returns the record of an execution, or nil if it is no longer kept.
+func (w *World) storedExecution(id uint64) *orrerypb.ExecutionRecord {
+	get := &orrerypb.Request_GetExecution{GetExecution: &orrerypb.GetExecutionRequest{Id: id}}
+	found := w.replica.Answer(&orrerypb.Request{Body: get}).GetExecutions()
+	if len(found) == 0 {
+		return nil
+	}
+	return found[0]
 }
 
 // checkWorkProbes checks the probes that the record of an execution shows when it has just ended.
@@ -237,6 +248,9 @@ func (w *World) checkRepeatProbes(x *orrerypb.ExecutionRecord) {
 		w.probe(probeRepairYielded)
 	case x.TakenOverBy != 0:
 		w.probe(probeCatchUpYielded)
+		if orrery.Outcome(w.storedExecution(x.TakenOverBy).GetOutcome()) == orrery.OutcomeFailed {
+			w.probe(probePartlyMadeUp)
+		}
 	}
 	if x.Repairs == 0 || orrery.Outcome(x.Outcome) != orrery.OutcomeSucceeded {
 		return
