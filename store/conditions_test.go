@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/internal/gate"
-	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/internal/work"
 )
 
 // chainFor runs the job a for a customer as the n-th chain, from 1, so that b gets the execution 2n.
@@ -75,7 +75,7 @@ func TestTheRepairOfARollDoesNotStartAfterItsStartDeadline(t *testing.T) {
 	s := scripted(t, "put a everywhere parallel=1 start_deadline=1m")
 	s.tell(t, `run a date=1; assign 1 on=m1,m2; done 1 ok; assign 1 slot=1 on=m2; done 1 slot=1 fail
 		retry 1; at 2m; assign 2 on=m2; retry 2`)
-	if x := s.wholeExecution(2); x.Reason != "start_deadline" || !x.Missed || facts.HasStarted(x) {
+	if x := s.wholeExecution(2); x.Reason != "start_deadline" || !x.Missed || work.HasStarted(x) {
 		t.Errorf("the late repair is %v", x)
 	}
 	if x := s.wholeExecution(3); !slices.Equal(x.Members, []string{"m2"}) {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/heavytest"
-	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
@@ -51,7 +51,7 @@ func playPipeline(t *testing.T, seed uint64) {
 		switch n := random.IntN(50); {
 		case n < 8:
 			s.try("retry %d by=ann %s", id, oneOf("", "items="+item))
-		case n < 10 && facts.HasStarted(p.wholeExecution(id)): // before that, a cancel lets the work go
+		case n < 10 && work.HasStarted(p.wholeExecution(id)): // before that, a cancel lets the work go
 			s.try("cancel %d %s", id, oneOf("", "items="+item))
 		case n < 15:
 			p.chainNext()

@@ -41,7 +41,7 @@ var mayImport = map[string][]string{
 	"internal/snapshotfile": {"internal/check", "proto/orrerypb"},
 	"internal/execution":    {"internal/check"},
 	"internal/receiver":     {"internal/check"},
-	"internal/restore":      {"internal/check", "internal/execution", "proto/orrerypb"},
+	"internal/restore":      {"internal/check", "internal/execution", "internal/work", "proto/orrerypb"},
 	"internal/gap":          {"internal/access", "proto/orrerypb"},
 	"internal/formerscope":  {"proto/orrerypb"},
 	"internal/items":        {"internal/check", "internal/execution", "proto/orrerypb"},

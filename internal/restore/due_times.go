@@ -3,7 +3,7 @@ package restore
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -18,7 +18,7 @@ type dueTimes struct {
 // account for nothing: the work that they have left undone is in no row.
 func (d *dueTimes) add(x *orrerypb.ExecutionRecord) {
 	switch {
-	case !IsForDueTime(x):
+	case !work.IsForDueTime(x):
 	case x.Pause != "":
 		d.paused = append(d.paused, [2]int64{x.DueNs, max(x.DueNs, x.SkippedToNs)})
 	case x.SkippedToNs != 0:
@@ -30,12 +30,6 @@ func (d *dueTimes) add(x *orrerypb.ExecutionRecord) {
 	case !slices.Contains(d.dates, x.Date):
 		d.dates = append(d.dates, x.Date)
 	}
-}
-
-// IsForDueTime reports whether an execution was created for a due time of its job's schedule.
-func IsForDueTime(x *orrerypb.ExecutionRecord) bool {
-	cause := execution.CauseKind(x.Cause)
-	return cause == execution.CauseScheduled || cause == execution.CauseCatchUp
 }
 
 // KnowsDueTime is like [JobEvidence.HasEndOf], but the guess of an earlier restore counts too. j may be nil.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -151,7 +152,7 @@ func (e *Evidence) addExecution(x *orrerypb.ExecutionRecord, row uint64) {
 // RanDueTime reports whether an execution has got members for a due time of its job's schedule.
 func RanDueTime(x *orrerypb.ExecutionRecord) bool {
 	started := len(x.Slots) > 0 || x.Progress.GetSlots() > 0
-	return started && IsForDueTime(x)
+	return started && work.IsForDueTime(x)
 }
 
 // LacksValues reports whether an execution has lost its secret values, as those in the archive have.

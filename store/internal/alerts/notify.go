@@ -6,6 +6,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -82,7 +83,7 @@ func NotifyEnd(tx *txn.Tx, x *txn.Execution, end orrery.Occasion) {
 // onlyRestatesFailure reports whether x is a repair that has run nothing, and fails only because items are still
 // undone, as when a person marks one of two failed items as done.
 func onlyRestatesFailure(x *txn.Execution) bool {
-	return x.Repairs != 0 && x.Reason == string(orrery.ReasonIncomplete) && !facts.HasStarted(x.ExecutionRecord)
+	return x.Repairs != 0 && x.Reason == string(orrery.ReasonIncomplete) && !work.HasStarted(x.ExecutionRecord)
 }
 
 // notifyOccasion queues a notification about an execution for the job's own webhook and for the shared receivers, each

@@ -6,6 +6,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
@@ -68,7 +69,7 @@ func PinSlots(tx *txn.Tx, x *txn.Execution) {
 // assignments that are outdated, name no member, or lack a resource. It reports whether any attempt has begun, and in
 // that case saves the execution.
 func AssignNext(tx *txn.Tx, x *txn.Execution, slots []*orrerypb.SlotAssignment) (changed bool) {
-	started := facts.HasStarted(x.ExecutionRecord)
+	started := work.HasStarted(x.ExecutionRecord)
 	for _, s := range slots {
 		if s.Place.GetMember() == "" || !awaitsAttempt(tx, x, s) || !ResourcesFit(tx, x) {
 			continue

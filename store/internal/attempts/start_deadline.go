@@ -3,6 +3,7 @@ package attempts
 import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -30,12 +31,12 @@ func TooLate(tx *txn.Tx, x *txn.Execution, step StartStep) bool {
 	checksFanOut := step == WhenAssigned && tx.Has(feature.Rechecks)
 	if step == WhenAssigned && facts.HasSlots(x.ExecutionRecord) {
 		// Only a fan-out can have slots but no attempt: the repair of a roll, or one whose attempts were withdrawn.
-		if !checksFanOut || x.Progress == nil || facts.HasStarted(x.ExecutionRecord) {
+		if !checksFanOut || x.Progress == nil || work.HasStarted(x.ExecutionRecord) {
 			return false
 		}
 	}
-	countsFromDue := txn.HasDueTime(x) || x.Booking != ""
-	countsFromCreation := checksFanOut && x.FansOut() && x.Backfill == 0 && !txn.HasDueTime(x)
+	countsFromDue := work.IsForDueTime(x.ExecutionRecord) || x.Booking != ""
+	countsFromCreation := checksFanOut && x.FansOut() && x.Backfill == 0 && !work.IsForDueTime(x.ExecutionRecord)
 	return (countsFromDue && tx.At > facts.AddCapped(x.DueNs, limit)) ||
 		(countsFromCreation && tx.At > facts.AddCapped(x.CreatedNs, limit))
 }

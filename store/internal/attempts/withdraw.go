@@ -4,6 +4,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -39,7 +40,7 @@ func Withdraw(tx *txn.Tx, x *txn.Execution, i int, reason string) (since int64) 
 	if tx.Has(feature.Refusals) && reason == string(orrery.ReasonRefused) && x.Def != nil && jobs.RunsPods(&x.Def.Job) {
 		since = tx.At // it had a member all along, while its pod waited for Kubernetes
 	}
-	if !facts.HasStarted(x.ExecutionRecord) {
+	if !work.HasStarted(x.ExecutionRecord) {
 		x.StartedNs = 0
 		x.StartNotified = tx.Has(feature.OneStart)
 		if !x.Watch.GetSlow() { // a slow alert stays until the execution ends

@@ -7,6 +7,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/restore"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -51,8 +52,8 @@ func (r *restorer) guessFor(tx *txn.Tx, seen *orrerypb.ExecutionRecord) *txn.Exe
 			continue
 		case seen.Booking != "":
 			isSame = x.Booking == seen.Booking
-		case restore.IsForDueTime(seen):
-			isSame = restore.IsForDueTime(x.ExecutionRecord) && x.DueNs == seen.DueNs
+		case work.IsForDueTime(seen):
+			isSame = work.IsForDueTime(x.ExecutionRecord) && x.DueNs == seen.DueNs
 		}
 		if isSame {
 			return x
@@ -103,7 +104,7 @@ func (r *restorer) withdrawKnownDueTimes(tx *txn.Tx) {
 	jobs := restore.JobsIn(r.witnesses.evidence)
 	for _, uid := range slices.Sorted(maps.Keys(jobs)) {
 		for _, x := range r.guessesOf(tx, uid) {
-			if !restore.IsForDueTime(x.ExecutionRecord) || facts.RestoresBefore(x.Id) == 0 || x.Cancelling != "" {
+			if !work.IsForDueTime(x.ExecutionRecord) || facts.RestoresBefore(x.Id) == 0 || x.Cancelling != "" {
 				continue
 			}
 			due := &orrerypb.FireTime{DueNs: x.DueNs, Date: x.Date, SharesDate: x.Occurrence != 0}

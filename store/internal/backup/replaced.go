@@ -5,6 +5,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/restore"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/archive"
@@ -151,7 +152,7 @@ func (w *Work) readExecutions(t *kv.Tx) (unstarted map[uint64][]int64) {
 		w.executions[x.Id] = progressOf(x, slots)
 		if restore.RanDueTime(x) {
 			w.lastRun[x.JobName] = max(w.lastRun[x.JobName], x.DueNs)
-		} else if restore.IsForDueTime(x) {
+		} else if work.IsForDueTime(x) {
 			unstarted[x.Uid] = append(unstarted[x.Uid], x.DueNs)
 		}
 		if x.Root != x.Id {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
@@ -68,7 +69,7 @@ func MarkEarly(tx *txn.Tx, j *txn.Job) {
 // due times, the end of the range counts.
 func decidedAhead(tx *txn.Tx, j *txn.Job) (ahead []*txn.Execution) {
 	for _, id := range append(load.OpenIDs(tx.KV, j.Uid), load.AllClosedIDs(tx.KV, j.Uid)...) {
-		if x := tx.Execution(id); txn.HasDueTime(x) && max(x.DueNs, x.SkippedToNs) > tx.At {
+		if x := tx.Execution(id); work.IsForDueTime(x.ExecutionRecord) && max(x.DueNs, x.SkippedToNs) > tx.At {
 			ahead = append(ahead, x)
 		}
 	}

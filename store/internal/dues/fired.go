@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -53,7 +54,7 @@ func HasFired(j *orrerypb.JobState, due int64) bool { return fired.Spans(j.GetFi
 // the cluster's time steps back. It does nothing if the execution had started, or stands for a whole range of skipped
 // due times.
 func Unfire(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
-	if !txn.HasDueTime(x) || x.SkippedToNs != 0 || facts.HasStarted(x.ExecutionRecord) ||
+	if !work.IsForDueTime(x.ExecutionRecord) || x.SkippedToNs != 0 || work.HasStarted(x.ExecutionRecord) ||
 		!HasFired(j.JobState, x.DueNs) {
 		return
 	}
@@ -82,7 +83,7 @@ func mayUnfireEarly(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 			return false
 		}
 		later := tx.Execution(id)
-		return later != nil && txn.HasDueTime(later) && later.DueNs == x.DueNs
+		return later != nil && work.IsForDueTime(later.ExecutionRecord) && later.DueNs == x.DueNs
 	})
 }
 
@@ -137,7 +138,7 @@ func initFired(tx *txn.Tx, j *txn.Job) {
 	first := min(j.Def.Record.CreatedNs, j.LastDecidedNs)
 	all := fired.Spans{fired.NewSpan(first, j.LastDecidedNs, everyTime)}
 	for _, id := range records.AllIDs(tx.KV, records.Skips.Of(j.Uid)) {
-		if x := tx.Execution(id); txn.HasDueTime(x) && !x.Early && !facts.HasStarted(x.ExecutionRecord) {
+		if x := tx.Execution(id); work.IsForDueTime(x.ExecutionRecord) && !x.Early && !work.HasStarted(x.ExecutionRecord) {
 			all = all.Without(tx.At, x.DueNs, max(x.DueNs, x.SkippedToNs))
 		}
 	}

@@ -27,12 +27,6 @@ func StateOf(x *orrerypb.ExecutionRecord) orrery.State {
 	return orrery.StateBackoff
 }
 
-// HasStarted reports whether an attempt of an execution has been assigned to a member, and so may have started.
-func HasStarted(x *orrerypb.ExecutionRecord) bool {
-	return x.Progress.GetStarted() > 0 ||
-		slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool { return slot.N > 0 })
-}
-
 // IsRunning reports whether an open execution has a running attempt.
 func IsRunning(x *orrerypb.ExecutionRecord) bool {
 	return x.Progress.GetRunning() > 0 ||
@@ -107,6 +101,6 @@ func RestoresBefore(execution uint64) uint64 { return execution / RestoreGap }
 // end in place: one that was withdrawn because the original execution resumed, one that only completes a success on the
 // members that were away, and a redo that was dropped before it started.
 func CountsInChain(x *orrerypb.ExecutionRecord) bool {
-	isDropped := x.Redoes && !HasStarted(x) && !IsFailure(x.Outcome) && x.Outcome != uint32(orrery.OutcomeSucceeded)
+	isDropped := x.Redoes && !work.HasStarted(x) && !IsFailure(x.Outcome) && x.Outcome != uint32(orrery.OutcomeSucceeded)
 	return !IsWithdrawn(x) && !x.Completes && !isDropped
 }

@@ -2,6 +2,7 @@ package index
 
 import (
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 )
@@ -37,7 +38,7 @@ func CountsOf(x *orrerypb.ExecutionRecord) Counts {
 	if facts.WaitsInLane(x) {
 		c.Waiting = 1
 	}
-	if x.Booking != "" && !facts.HasStarted(x) {
+	if x.Booking != "" && !work.HasStarted(x) {
 		c.BookedAhead = 1
 	}
 	switch LaneOf(x) {

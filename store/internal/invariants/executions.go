@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
@@ -157,8 +158,7 @@ func (c *checker) checkSlot(x *orrerypb.ExecutionRecord, def *defs.Definition, i
 func (c *checker) checkDecisions() {
 	decided := make(map[uint64]int64)
 	for _, x := range c.executions {
-		cause := orrery.CauseKind(x.Cause)
-		if (cause != orrery.CauseScheduled && cause != orrery.CauseCatchUp) || x.Early || x.Overtaken || x.CarriedOver {
+		if !work.IsForDueTime(x) || x.Early || x.Overtaken || x.CarriedOver {
 			continue
 		}
 		before, some := decided[x.Uid]

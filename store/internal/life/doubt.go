@@ -7,11 +7,11 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
-	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/owed"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -57,7 +57,7 @@ func FollowsUnseenWork(tx *txn.Tx, x *txn.Execution) bool {
 			return false
 		}
 		hasMarks := parent.Marked || items.Count(items.Rows(parent.ExecutionRecord), items.Done.Is) > 0
-		return hasMarks && (!facts.HasStarted(parent.ExecutionRecord) || jobs.Followed(&x.Def.Job) == p.Job)
+		return hasMarks && (!work.HasStarted(parent.ExecutionRecord) || jobs.Followed(&x.Def.Job) == p.Job)
 	})
 }
 
@@ -68,7 +68,7 @@ func continuesDoubt(tx *txn.Tx, x *txn.Execution) bool {
 		if old.Reason == string(orrery.ReasonRestored) || old.Id <= tx.Meta.Restored.Unwitnessed {
 			return true
 		}
-		if facts.HasStarted(old.ExecutionRecord) {
+		if work.HasStarted(old.ExecutionRecord) {
 			break
 		}
 	}

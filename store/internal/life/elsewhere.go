@@ -2,6 +2,7 @@ package life
 
 import (
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -26,7 +27,7 @@ func AwaitingPing(tx *txn.Tx, j *txn.Job) *txn.Execution {
 // scheduled execution waits for its ping. Any other is skipped, because the cluster cannot start the job.
 func admitElsewhere(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	// A new due time ends the wait for the previous ping, even if an edit has since moved the job onto members.
-	if former := AwaitingPing(tx, j); former != nil && txn.HasDueTime(x) {
+	if former := AwaitingPing(tx, j); former != nil && work.IsForDueTime(x.ExecutionRecord) {
 		SkipLate(tx, former)
 	}
 	switch {

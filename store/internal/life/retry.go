@@ -3,6 +3,7 @@ package life
 import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
@@ -74,7 +75,7 @@ func WithdrawAttempt(tx *txn.Tx, x *txn.Execution, i int, reason string) {
 	case tx.Job(x.Uid).Deleted:
 		tx.SaveExecution(x)
 		abandon(tx, x)
-	case !facts.HasStarted(x.ExecutionRecord) && orrery.CauseKind(x.Cause) != orrery.CauseBoot && len(x.Members) == 0:
+	case !work.HasStarted(x.ExecutionRecord) && orrery.CauseKind(x.Cause) != orrery.CauseBoot && len(x.Members) == 0:
 		requeue(tx, x, since)
 	default:
 		tx.SaveExecution(x)
@@ -106,7 +107,8 @@ func requeue(tx *txn.Tx, x *txn.Execution, since int64) {
 		return
 	}
 	tx.SaveExecution(x)
-	if txn.HasDueTime(x) && x.Def.Job.StartDeadline == 0 && tx.At-since >= int64(tx.State.Config().MisfireAfter) {
+	isOverdue := tx.At-since >= int64(tx.State.Config().MisfireAfter)
+	if work.IsForDueTime(x.ExecutionRecord) && x.Def.Job.StartDeadline == 0 && isOverdue {
 		applyMisfire(tx, j, x, 0)
 		return
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/index"
@@ -24,7 +25,7 @@ func handleUnplaced(tx *txn.Tx, x *txn.Execution) bool {
 		return false
 	}
 	j, reported := tx.Job(x.Uid), isUnplaced(x)
-	if txn.HasDueTime(x) && x.Def.Job.StartDeadline == 0 {
+	if work.IsForDueTime(x.ExecutionRecord) && x.Def.Job.StartDeadline == 0 {
 		if reported && !tooOld(tx, x, unplacedPolicy(tx, j)) {
 			return false
 		}
@@ -137,7 +138,7 @@ func activeSerial(tx *txn.Tx, j *txn.Job) (found *txn.Execution) {
 //
 // In all other cases it returns nil, and also with overlap: replace, which cancels the blockers.
 func UnplacedBlocker(tx *txn.Tx, j *txn.Job, due *txn.Execution) (oldest *txn.Execution) {
-	if !tx.Has(feature.Unplaced) || !txn.HasDueTime(due) || j.Def.Job.Overlap == orrery.OverlapReplace ||
+	if !tx.Has(feature.Unplaced) || !work.IsForDueTime(due.ExecutionRecord) || j.Def.Job.Overlap == orrery.OverlapReplace ||
 		mayStartAnother(tx, j, index.LaneOf(due.ExecutionRecord)) {
 		return nil
 	}

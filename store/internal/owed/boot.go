@@ -5,6 +5,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -23,7 +24,7 @@ func IsOfBoot(u *orrerypb.Undone) bool { return !u.GetOwed() && u.GetSubject() !
 // hasFailedAtBoot reports whether the closed execution x belongs in the record of its member.
 func hasFailedAtBoot(tx *txn.Tx, x *txn.Execution) bool {
 	return orrery.CauseKind(x.Cause) == orrery.CauseBoot && !x.Owed && facts.IsFailure(x.Outcome) &&
-		facts.HasStarted(x.ExecutionRecord) && tx.Has(feature.BootFailures)
+		work.HasStarted(x.ExecutionRecord) && tx.Has(feature.BootFailures)
 }
 
 // runsOnMemberOf reports whether x does the job's regular work on the member of u, for which [IsOfBoot] is true.

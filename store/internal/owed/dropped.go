@@ -42,7 +42,7 @@ func isLetGo(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 		return isGivenUp(tx, x)
 	case orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced:
 		// Unless the drop was reported (see LosesWork), another run takes care of the date.
-		return x.Yields && !x.Missed && !facts.HasStarted(x.ExecutionRecord)
+		return x.Yields && !x.Missed && !work.HasStarted(x.ExecutionRecord)
 	case orrery.ReasonDisabled:
 		// Disabling a side branch of a chain leaves no scheduled dates owed, unless the branch needs every date.
 		wasAskedFor := x.Subject != 0 || (x.OwnDate && tx.Has(feature.DroppedWork))
@@ -60,7 +60,7 @@ func isLetGo(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 // begun. A user who cancels a started run may only want to end a hang, and the work may be half done.
 func isGivenUp(tx *txn.Tx, x *txn.Execution) bool {
 	// A run that the late cancel of its parent has stopped at once stands in for that parent, which had started.
-	hasBegun := facts.HasStarted(x.ExecutionRecord) || work.CancelledParent(x.ExecutionRecord) != nil
+	hasBegun := work.HasStarted(x.ExecutionRecord) || work.CancelledParent(x.ExecutionRecord) != nil
 	if x.Backfill == 0 {
 		return !hasBegun
 	}

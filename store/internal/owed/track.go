@@ -188,7 +188,7 @@ func advanceRecord(tx *txn.Tx, j *txn.Job, x *txn.Execution, former *orrerypb.Un
 	if IsOfBoot(former) && !u.Owed {
 		u.Subject = former.Subject
 	}
-	isCorrected := tx.Has(feature.Work) && facts.HasStarted(x.ExecutionRecord) && x.SharedGiven == nil && !u.Chained
+	isCorrected := tx.Has(feature.Work) && work.HasStarted(x.ExecutionRecord) && x.SharedGiven == nil && !u.Chained
 	if !isCorrected || u.Values == nil {
 		u.Values = cmp.Or(former.Values, u.Values)
 	}

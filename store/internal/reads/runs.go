@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
 	"github.com/orrery-scheduler/orrery/store/internal/lazy"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
@@ -74,7 +74,7 @@ func countOpen(x *lazy.Execution, all *orrerypb.JobRuns) {
 		return
 	}
 	record := x.Decoded()
-	if !facts.HasStarted(record) {
+	if !work.HasStarted(record) {
 		all.Waiting++
 		all.Assigned++
 		return

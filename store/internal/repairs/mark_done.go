@@ -10,10 +10,10 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
-	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -122,7 +122,7 @@ func bypassesApproval(tx *txn.Tx, j *txn.Job, old *txn.Execution) (asker *txn.Ex
 		return nil, false
 	}
 	// Go back past repairs that neither asked for an approval nor ran, such as the mark of another item as done.
-	for old != nil && old.Approval == nil && !facts.HasStarted(old.ExecutionRecord) {
+	for old != nil && old.Approval == nil && !work.HasStarted(old.ExecutionRecord) {
 		old = tx.Execution(old.Repairs)
 	}
 	return old, old == nil || (old.Approval != nil && !life.IsApproved(old))

@@ -8,6 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
@@ -33,7 +34,7 @@ func repairGivesWay(tx *txn.Tx, x *txn.Execution, a *orrerypb.AttemptRecord) boo
 		return true
 	}
 	repair := tx.Execution(x.RepairedBy)
-	if repair == nil || repair.Closed() || repair.Repairs != x.Id || facts.HasStarted(repair.ExecutionRecord) ||
+	if repair == nil || repair.Closed() || repair.Repairs != x.Id || work.HasStarted(repair.ExecutionRecord) ||
 		!proto.Equal(repair.Given, x.Given) {
 		return false
 	}

@@ -146,12 +146,6 @@ func (x *Execution) UsesResources() bool { return index.UsesResources(x.Executio
 // isCall reports whether the job's executor calls a server instead of starting a process.
 func (x *Execution) isCall() bool { return x.Def != nil && orrery.IsCall(x.Def.Job.Executor) }
 
-// HasDueTime reports whether the job's schedule caused an execution, on time or as a catch-up.
-func HasDueTime(x *Execution) bool {
-	cause := orrery.CauseKind(x.Cause)
-	return cause == orrery.CauseScheduled || cause == orrery.CauseCatchUp
-}
-
 // IsAbandoned reports whether an attempt was lost because its member was deleted or has left without reporting a
 // result. The attempt's process may still be running, unless the expiry of a lease has stopped it. a may be nil.
 func (tx *Tx) IsAbandoned(a *orrerypb.AttemptRecord) bool {

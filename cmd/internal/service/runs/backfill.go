@@ -149,21 +149,17 @@ func planBackfill(c *gateway.Client, b api.Backfill, confirmed bool) (plan backf
 		}
 	}
 	plan.command, err = store.PlanBackfill(definitions, request, time.Now())
-	isNarrowed := b.Missing != nil
 	switch {
 	case err != nil:
 	case b.Missing != nil:
 		err = limitToMissing(c, plan.command)
 	case !b.Failed && k.Has(feature.Work):
-		isNarrowed, err = leaveOutWaiting(c, plan.command, definitions)
+		err = leaveOutWaiting(c, plan.command, definitions)
 	}
 	if err != nil {
 		return backfillPlan{}, err
 	}
-	if !isNarrowed {
-		return plan, nil
-	}
-	plan.command, err = store.PlanBackfill(definitions, plan.command.Request, time.Now())
+	plan.command, err = store.PlanBackfill(definitions, plan.command.Request, time.Now()) // it may be narrower now
 	return plan, err
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -164,11 +165,7 @@ func wasPassedOver(x *orrerypb.ExecutionRecord) bool {
 		return false
 	}
 	outcome := orrery.Outcome(x.Outcome)
-	return (outcome == orrery.OutcomeSkipped || outcome == orrery.OutcomeCancelled) && !hasStarted(x) && !x.Dismissed
-}
-
-func hasStarted(x *orrerypb.ExecutionRecord) bool {
-	return len(x.Slots) > 0 || x.Progress.GetStarted() > 0
+	return (outcome == orrery.OutcomeSkipped || outcome == orrery.OutcomeCancelled) && !work.HasStarted(x) && !x.Dismissed
 }
 
 // withDefaults returns the value of each parameter that is not secret: the given one, or else the default.

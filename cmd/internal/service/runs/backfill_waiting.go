@@ -8,6 +8,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -16,28 +17,26 @@ import (
 // A backfill that reaches up to today can include a due time whose execution still waits, for example for a drained
 // member. That execution will do the work, so the backfill leaves the due time out.
 
-// leaveOutWaiting narrows the request of a planned backfill, and reports whether it has. definitions are those of the
-// plan's jobs. The jobs of one request share their dates, so with several jobs it only warns. The error has code Conflict
-// if no due time is left.
-func leaveOutWaiting(c *gateway.Client, plan *orrerypb.StartBackfill, definitions []*store.Definition) (bool, error) {
+// leaveOutWaiting narrows the request of a planned backfill. definitions are those of the plan's jobs. The jobs of one
+// request share their dates, so with several jobs it only warns. The error has code Conflict if no due time is left.
+func leaveOutWaiting(c *gateway.Client, plan *orrerypb.StartBackfill, definitions []*store.Definition) error {
 	for i, part := range plan.Jobs {
 		waiting, err := waitingExecutions(c, part, definitions[i].Job.Params)
 		switch {
 		case err != nil:
-			return false, err
+			return err
 		case len(waiting) == 0:
 		case len(plan.Jobs) > 1:
 			c.Warn(part.Job, describeWaiting(waiting)+", and the backfill repeats that work; "+
 				"to run it only once, use orrery execution cancel")
 		case len(waiting) == len(part.DueNs):
-			return false, orrery.Errorf(orrery.Conflict, "job %q has nothing to backfill: %s", part.Job, describeWaiting(waiting))
+			return orrery.Errorf(orrery.Conflict, "job %q has nothing to backfill: %s", part.Job, describeWaiting(waiting))
 		default:
 			c.Warn(part.Job, describeWaiting(waiting)+", so the backfill leaves that work out")
 			leaveOut(plan.Request, part, waiting)
-			return true, nil
 		}
 	}
-	return false, nil
+	return nil
 }
 
 // waitingExecutions returns, by due time, the scheduled executions that have not started and do the same work as a part
@@ -52,9 +51,7 @@ func waitingExecutions(
 	open, _, err := c.Linearizable().Executions(&orrerypb.ListExecutionsRequest{Job: part.Job, Open: true}, gateway.All)
 	waiting := map[int64]*orrerypb.ExecutionRecord{}
 	for _, x := range open {
-		cause := orrery.CauseKind(x.Cause)
-		isRegular := cause == orrery.CauseScheduled || cause == orrery.CauseCatchUp
-		if isRegular && !hasStarted(x) && slices.Contains(part.DueNs, x.DueNs) {
+		if work.IsForDueTime(x) && !work.HasStarted(x) && slices.Contains(part.DueNs, x.DueNs) {
 			waiting[x.DueNs] = x
 		}
 	}
