@@ -144,7 +144,7 @@ func (r *reader) takerOf(x *execution) (y *execution) {
 // x was due, and that has done work or is still open.
 func (r *reader) runByHandFor(x *execution) *execution {
 	for _, y := range slices.Backward(x.job.executions) {
-		isByHand := y.original().cause != orrery.CauseChain && r.isAskedFor(y) && y.created.stamp >= x.due
+		isByHand := y.original().cause != orrery.CauseChain && r.isAskedFor(y) && y.created.stamp+y.redatedBy >= x.due
 		if isByHand && y.covers(x.task) && (y.hasDoneWork() || !y.closed.happened()) {
 			return y
 		}

@@ -222,6 +222,7 @@ type execution struct {
 	freed       point             // when they had ended as required
 	forced      point             // when a user released it
 	laterWaits  []pause           // for other jobs, after it had passed them once
+	redatedBy   int64             // how far steps of the time have moved its creation while it was open, in nanoseconds
 	released    point             // when its turn in a backfill last came
 	steppedBack bool              // it has given that turn to a regular run
 	permitted   point             // when overlap allowed it to start

@@ -222,6 +222,7 @@ func (r *reader) event(e *orrerypb.Event) {
 	case store.EventClockSet:
 		r.set++
 		r.back += max(0, -time.Duration(e.GetForNs()))
+		r.redateOpen(e.GetForNs())
 		if len(r.catalogs) > 1 {
 			r.revise(func(c *catalog) { c.stepped(r.stamp + e.GetForNs()) })
 		}
@@ -627,6 +628,15 @@ func (r *reader) decided(j *job, e element) {
 	}
 	last := j.decisions[len(j.decisions)-1]
 	last.elements = append(last.elements, e)
+}
+
+// redateOpen moves the creation of each open execution by a step of the cluster's time, so that it keeps its age.
+func (r *reader) redateOpen(byNs int64) {
+	for _, x := range r.executions {
+		if !x.closed.happened() {
+			x.redatedBy = min(x.redatedBy, r.stamp-x.created.stamp) + byNs
+		}
+	}
 }
 
 // waits begins a wait for other jobs. The event has a reason if the execution had passed them before.
