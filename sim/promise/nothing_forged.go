@@ -105,7 +105,7 @@ func (t *checker) checkOrigin(c *Commit, n int, asked map[string]*Request) {
 	case detailedRun(r.Request) != nil &&
 		command.GetTrigger().GetManual().GetJob() == detailedRun(r.Request).GetName() && !effective(c, n):
 		// For a job that does not exist, the command has no values.
-	case again, !matchesRequest(r.Request, command):
+	case again, !matchesRequest(t.withIntent(r.Request, command), command):
 		t.violation(c.At, "request %s was committed at %s with other content than %s requested (%s)",
 			id, moment(c.At), r.Client, requestText(r.Request))
 	case r.Request.GetIssuedNs() != 0 && r.Request.GetIssuedNs() != command.GetIssuedNs():
@@ -171,6 +171,23 @@ func clientOnlyCommand(command *orrerypb.Command) string {
 		}
 	}
 	return ""
+}
+
+// intentAgain is the Repair.Intent that runs work even if it is done.
+const intentAgain = 1
+
+// withIntent returns a request as the API understands it. A retry that names no intent means "again", and the scenario's
+// client confirms each redo. The command shows whether the member was of a release that knows intents.
+func (t *checker) withIntent(r *orrerypb.Request, command *orrerypb.Command) *orrerypb.Request {
+	isRetry := r.GetRepair() != nil && !r.GetRepair().GetDone()
+	if !t.API || !isRetry || command.GetRepair().GetIntent() == 0 {
+		return r
+	}
+	understood := proto.CloneOf(r)
+	repair := understood.GetRepair()
+	repair.Intent = intentAgain
+	repair.Confirmed = repair.Redo
+	return understood
 }
 
 // matchesRequest reports whether a command matches a request.

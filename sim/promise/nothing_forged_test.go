@@ -56,6 +56,14 @@ func TestNothingForged(t *testing.T) {
 			})(m)
 		}
 	}
+	// retried makes a client ask for a retry of execution 1, which arrives in the log as got.
+	retried := func(viaAPI bool, got *orrerypb.Repair) func(*model) {
+		return func(m *model) {
+			m.API = viaAPI
+			asked(2, func(c *orrerypb.Command) { c.Body = &orrerypb.Command_Repair{Repair: got} })(m)
+			m.Requests[2].Request.Body = &orrerypb.Request_Repair{Repair: &orrerypb.Repair{Execution: 1}}
+		}
+	}
 	told := &orrerypb.Command_RecordTold{RecordTold: &orrerypb.RecordTold{Receiver: "pager"}}
 	problem := func(p *orrerypb.AcknowledgeProblem) any {
 		return &orrerypb.Command_AcknowledgeProblem{AcknowledgeProblem: p}
@@ -68,6 +76,14 @@ func TestNothingForged(t *testing.T) {
 		},
 		"a server acknowledges a problem": {
 			setup: sent("m1", problem(&orrerypb.AcknowledgeProblem{Id: "member:m2"})), violation: "which no client sent",
+		},
+		"the API adds its intent to a retry": {setup: retried(true, &orrerypb.Repair{Execution: 1, Intent: intentAgain})},
+		"a retry has an intent without the API": {
+			setup: retried(false, &orrerypb.Repair{Execution: 1, Intent: intentAgain}), violation: "with other content",
+		},
+		"the API confirms a retry by itself": {
+			setup:     retried(true, &orrerypb.Repair{Execution: 1, Intent: intentAgain, Confirmed: true}),
+			violation: "with other content",
 		},
 		"all that was asked for": {setup: history(func(*model) {}), checks: 7},
 		"corrupted frames are rejected": {setup: history(func(m *model) {
