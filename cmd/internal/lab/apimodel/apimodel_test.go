@@ -205,6 +205,7 @@ func TestAPIMatchesModel(t *testing.T) {
 	}
 	try(t, plainSteps, 307874) // a list releases a run of one job, and adds a job after it
 	try(t, plainSteps, 326386) // a write is more than an hour old
+	try(t, steps, 13000159)    // a job is edited while the scheduler is paused
 }
 
 // The model notices rules that are broken on purpose.

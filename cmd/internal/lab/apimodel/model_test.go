@@ -218,7 +218,7 @@ func (m *model) define(name string, def definition) *job {
 		}
 		m.jobs[name] = j
 	}
-	if keeps := m.named[pausePath(name)] > 0 && def.Every == j.def.Every && !def.Disabled; j.missed != nil && !keeps {
+	if keeps := m.holds(name) && def.Every == j.def.Every && !def.Disabled; j.missed != nil && !keeps {
 		m.skip(j)
 		j.missed = nil
 		j.kept() // by the history that the job had
