@@ -38,7 +38,7 @@ func (r *reader) requireEnd(x *execution) {
 	case r.raised < newsFrom:
 		own, members := x.version.def.Notify.NotifiesEnd(r.config.Notify, x.outcome)
 		r.require(x, store.NotificationAfter, own, members)
-	case r.raised >= fineWorkFrom && x.repairs != nil && x.reason == orrery.ReasonIncomplete && len(x.attempts) == 0:
+	case r.raised >= fineWorkFrom && x.cause == orrery.CauseRepair && x.reason == orrery.ReasonIncomplete && len(x.attempts) == 0:
 		x.restatesFailure = true
 		r.endOf(x)
 	case x.formerEnds == nil:

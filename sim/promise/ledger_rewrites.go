@@ -2,6 +2,7 @@ package promise
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -54,6 +55,9 @@ func (v *version) renameParent(from, to string) {
 	if followsItems(v.def, from) {
 		v.def.Each.From = to
 	}
+	if slices.ContainsFunc(v.def.Needs, isNeedOf(from)) {
+		v.renameInPaths(from, to)
+	}
 	if v.def.MemberOf == from {
 		v.def.MemberOf = to
 	}
@@ -62,6 +66,22 @@ func (v *version) renameParent(from, to string) {
 			*needs = slices.Clone(*needs) // versions share them
 			(*needs)[i].Job = to
 		}
+	}
+}
+
+// renameInPaths renames a parent in the paths to its results, such as export.rows.
+func (v *version) renameInPaths(from, to string) {
+	renamed := func(path string) string {
+		if result, isOfParent := strings.CutPrefix(path, from+"."); isOfParent {
+			return to + "." + result
+		}
+		return path
+	}
+	v.def.Each.From = renamed(v.def.Each.From)
+	v.def.Params = maps.Clone(v.def.Params) // versions share them
+	for name, param := range v.def.Params {
+		param.From = renamed(param.From)
+		v.def.Params[name] = param
 	}
 }
 

@@ -20,6 +20,9 @@ func (t *checker) checkLeftOut(run RunOnAll, lives []*workerLife, unsteady spans
 	if x == nil || x.pinned || !t.covers(x.job.name) {
 		return
 	}
+	if x.cause == orrery.CauseBoot {
+		return // it is only for the member that has booted
+	}
 	first := slices.MinFunc(slices.Concat(x.attempts, x.withdrawn), func(a, b *attempt) int {
 		return a.assigned.seq - b.assigned.seq
 	})

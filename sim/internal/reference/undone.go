@@ -68,7 +68,7 @@ func (s *Scheduler) trackWork(r *Run) (settled bool) {
 		left.input = "" // equal values do not make it the work of all members
 	}
 	if r.Cause == Booted && !r.owed && r.failed() && r.hadAttempt() && !s.CoarseWork {
-		left.member = r.pinned[0]
+		left.member = r.Parts[0].Member
 	}
 	if !s.CoarseWork && !r.withdrawn() {
 		settled = s.settleItems(r) && r.Outcome == Succeeded

@@ -50,6 +50,7 @@ func applyOverlap(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.
 		tx.SaveExecution(x)
 	case policy == orrery.OverlapSkip && owed.KeepsTurn(tx, x):
 		if other := owed.OpenDuplicate(tx, j, x); other != 0 {
+			reportLostWork(tx, x, x, orrery.ReasonOverlap) // the other may be stopping
 			Skip(tx, x, orrery.ReasonOverlap, other)
 		} else {
 			tx.SaveExecution(x)
