@@ -38,6 +38,8 @@ type cluster struct {
 	listing  time.Duration
 	elected  time.Time
 	reporter *status.Reporter
+
+	beforeAsk func(*orrerypb.Request) // may be nil
 }
 
 func inCluster(t *testing.T, test func(*cluster)) {
@@ -73,6 +75,9 @@ func (c *cluster) Self() gateway.Self                    { return gateway.Self{N
 func (c *cluster) ListsFailedFor() time.Duration         { return c.listing }
 
 func (c *cluster) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+	if c.beforeAsk != nil {
+		c.beforeAsk(r)
+	}
 	return c.server.Host.AskInOrder(ctx, r, func() { gateway.Sent(ctx) })
 }
 

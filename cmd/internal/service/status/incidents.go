@@ -124,6 +124,9 @@ func incidentsOf(s api.Status, v survey, fateOf func(string, time.Time) string) 
 			isComplete = isComplete && orrery.CodeOf(err) == orrery.NotFound
 			continue
 		}
+		if isCuredSince(k, views[k.Job].GetState()) {
+			continue
+		}
 		e := v.entryOf(k, views[k.Job], i < maxDescribed)
 		e.Behind = behind[k]
 		all.Entries = append(all.Entries, e)
@@ -132,6 +135,13 @@ func incidentsOf(s api.Status, v survey, fateOf func(string, time.Time) string) 
 		all.Unsure = append(all.Unsure, incident.JobPrefix)
 	}
 	return all
+}
+
+// isCuredSince reports whether the job of a failure or miss, which was read after that concern, has no undone work left.
+// Otherwise its new success would make the concern look like one that no further run cures.
+func isCuredSince(k *concern, job *orrerypb.JobState) bool {
+	isOfRun := k.Undone != nil && (k.Kind == attention.Failed || k.Kind == attention.Missed)
+	return isOfRun && job.GetUndoneKnown() && job.GetUndone() == 0 && job.GetLastSuccessNs() > k.AtNs
 }
 
 // foreignLeads returns [incident.Entry.Behind] for the concerns that are folded into one of another scope. Their own team

@@ -12,6 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/incident"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // latestSurvey is the [status.Alerts] of a leader with receivers.
@@ -52,6 +53,27 @@ func TestAJobWhoseOnlyMemberIsDownSaysSo(t *testing.T) {
 		c.status["db1"] = api.MemberFailed
 		if got := c.incidents(); !strings.Contains(got, "no matching member answers: db1") || strings.Contains(got, "no member has") {
 			c.t.Errorf("got\n%s", got)
+		}
+	})
+}
+
+// A survey reads the failures first, and then their jobs. A success in between must not look like work that is still undone
+// after a success, which pages at once in spite of alert_after_failures.
+func TestASuccessDuringASurveyOpensNoIncident(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.put("flaky", "hang", manual+`,"notify":{"alert_after_failures":3}`)
+		c.end("flaky", orrery.Result{ExitCode: 1, Reason: orrery.ReasonExit})
+		if got := c.incidents(); !strings.Contains(got, "flaky failed") {
+			c.t.Fatalf("before the success, got\n%s", got)
+		}
+		c.beforeAsk = func(r *orrerypb.Request) {
+			if r.GetGetJob() != nil {
+				c.beforeAsk = nil
+				c.end("flaky", orrery.Result{Succeeded: true})
+			}
+		}
+		if got := c.incidents(); got != "" || c.beforeAsk != nil {
+			c.t.Errorf("the job was read: %t; got\n%s", c.beforeAsk == nil, got)
 		}
 	})
 }
