@@ -116,11 +116,13 @@ func TestATeamLeavesRoomInASharedTable_long(t *testing.T) {
 	admin := newGuarded(t)
 	admin.apply("[{scope: shop, run_as: any}, {scope: data, run_as: any}]")
 	shop, data := admin.team("shop", "write"), admin.team("data", "write")
-	var list strings.Builder
-	for i := range orrery.MaxResources * 9 / 10 {
-		fmt.Fprintf(&list, "- {resource: r%d, capacity: 1}\n", i)
+	for tenth := range 9 { // on a busy machine, the plan for all of them would exceed the time for one read
+		var list strings.Builder
+		for i := range orrery.MaxResources / 10 {
+			fmt.Fprintf(&list, "- {resource: r%d-%d, capacity: 1}\n", tenth, i)
+		}
+		shop.apply(list.String())
 	}
-	shop.apply(list.String())
 	shop.pipe("", "resource set more 1", exit.Conflict, "scope shop has 900 of the 1000 resources")
 	admin.pipe("", "status", exit.Failed, "scope shop has 900 of the cluster's 1000 resources")
 	data.do("resource set first 1")
