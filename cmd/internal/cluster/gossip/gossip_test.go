@@ -816,10 +816,9 @@ func TestRetryJoinBacksOff(t *testing.T) {
 		for _, want := range []struct {
 			within      time.Duration
 			least, most int64
-		}{{time.Second, 2, 10}, {10 * time.Minute, 15, 40}} {
-			before := calls.calls.Load()
+		}{{time.Second, 3, 10}, {10 * time.Minute, 15, 40}} {
 			time.Sleep(want.within)
-			if n := calls.calls.Load() - before; n < want.least || n > want.most {
+			if n := calls.calls.Swap(0); n < want.least || n > want.most {
 				t.Errorf("in %v it called %d times, want %d to %d", want.within, n, want.least, want.most)
 			}
 		}
