@@ -282,11 +282,18 @@ func (n *Node) TransferLeadershipTo(server string) {
 	}
 }
 
+// transferTo begins a transfer of the leadership, during which proposals are refused. As in production, it does nothing
+// until the successor has caught up with an earlier transfer to it.
 func (n *Node) transferTo(successor *peer) {
 	if n.role != leader || n.lead.transferee != nil || n.host.Chance("raft/no-transfer") {
 		return
 	}
+	if successor.match < successor.askedAt {
+		n.host.Probe(probeTransferDropped)
+		return
+	}
 	n.host.Probe(probeTransferBegun)
+	successor.askedAt = n.log.last()
 	n.lead.transferee = successor
 	n.lead.until = n.host.Now() + n.cfg.ElectionTimeout.Hi
 	n.maybeTimeoutNow()
@@ -381,6 +388,7 @@ type peer struct {
 	match    uint64   // its disk matches our log up to here
 	inflight []uint64 // last entries of unanswered frames
 	round    uint64   // latest round it answered
+	askedAt  uint64   // our last entry when it was last asked to lead
 
 	progressAt time.Duration // when it last accepted an entry, or was up to date
 	ackedAt    time.Duration // when it last accepted an entry

@@ -192,6 +192,26 @@ func TestTransferToDeadServer(t *testing.T) {
 	}
 }
 
+// TestNoSecondTransferToAServerThatIsBehind checks that a leader which keeps asking such a server still takes proposals.
+func TestNoSecondTransferToAServerThatIsBehind(t *testing.T) {
+	c := calmCluster(t)
+	l := c.leader()
+	term, _ := l.node.Leading()
+	behind := l.node.peers[0].name
+	c.Partition("behind", []string{behind}, []string{l.name})
+	l.node.Propose(1, term, []byte("not for all"))
+	l.node.TransferLeadershipTo(behind)
+	c.Pass(2 * time.Second)
+
+	before := l.node.Committed()
+	l.node.TransferLeadershipTo(behind)
+	l.node.Propose(2, term, []byte("after the second request"))
+	c.Pass(time.Second)
+	if got := l.node.Committed(); got != before+1 {
+		t.Errorf("committed %d, want %d", got, before+1)
+	}
+}
+
 // TestSmallBatches checks that Chance can force entries to be sent one by one.
 func TestSmallBatches(t *testing.T) {
 	for name, small := range map[string]bool{"small": true, "as large as they are": false} {

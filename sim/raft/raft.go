@@ -256,6 +256,7 @@ const (
 	probeOldTermUncounted   = "raft-old-term-uncounted"
 	probeTransferBegun      = "raft-transfer-begun"
 	probeTransferTimedOut   = "raft-transfer-timed-out"
+	probeTransferDropped    = "raft-transfer-dropped"
 	probeProposalInTransfer = "raft-proposal-in-transfer"
 	probeTimeoutNow         = "raft-heir-called"
 	probeLeaderRecalled     = "raft-leader-recalled"
@@ -313,6 +314,11 @@ var Probes = orrery.Probes{
 		Name:      probeTransferTimedOut,
 		Component: "raft",
 		Marks:     "the target of a leadership transfer did not take over in time",
+	},
+	{
+		Name:      probeTransferDropped,
+		Component: "raft",
+		Marks:     "a server is not asked to lead again, because it has not caught up since it was last asked",
 	},
 	{Name: probeProposalInTransfer, Component: "raft", Marks: "a proposal is refused during a transfer of leadership"},
 	{Name: probeTimeoutNow, Component: "raft", Marks: "a follower becomes a candidate at its leader's request"},

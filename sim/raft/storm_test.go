@@ -396,6 +396,7 @@ var tooRare = map[string]func(*testing.T){
 	probeDiskSlow:           TestALeaderWithABadDiskHandsOver,
 	probeDiskHangs:          TestALeaderWhoseDiskHangsStepsDownIfThatHelps,
 	probeStuck:              TestALeaderThatIsStuckLetsOthersLead,
+	probeTransferDropped:    TestNoSecondTransferToAServerThatIsBehind,
 }
 
 // TestStormReachesAll runs long storms and checks that they reach all probes.
