@@ -241,6 +241,33 @@ func TestWhoIsASecondPerson(t *testing.T) {
 	begins(t, s.answer(personNamed("describer"), &orrerypb.Approve{Execution: 4}), "done")
 }
 
+// The record of a chain is deleted once all has succeeded. A redo must still know who has had a hand in it.
+func TestARedoKnowsWhoStartedItsChain(t *testing.T) {
+	s := newApprovals(t, "put build", "put test needs=build", "put deploy needs=test")
+	s.edit(personNamed("editor"), demandSecondPerson)
+	approveAndRun := func(id uint64) {
+		t.Helper()
+		begins(t, s.answer(personNamed("approver"), &orrerypb.Approve{Execution: id}), "done")
+		s.do(fmt.Sprintf("work %d ok", id))
+	}
+	s.as(personNamed("starter"), "run build")
+	s.do("work 1 ok", "chain 1 test", "work 2 fail")
+	s.as(personNamed("retrier"), "retry 2")
+	s.do("work 3 ok", "chain 3 deploy")
+	approveAndRun(4)
+	s.as(personNamed("first"), "retry 4 redo")
+	approveAndRun(5)
+	s.as(personNamed("second"), "retry 5 redo")
+	approveAndRun(6)
+	s.as(personNamed("third"), "retry 6 redo")
+
+	for _, name := range []string{"starter", "retrier", "first", "second", "third"} {
+		answer := s.answer(personNamed(name), &orrerypb.Approve{Execution: 7})
+		begins(t, answer, "forbidden: this run needs a second person: "+name)
+	}
+	approveAndRun(7)
+}
+
 func TestOnlyAnApproverMarksARejectedRunAsDone(t *testing.T) {
 	s := newApprovals(t, "put deploy")
 	s.edit(personNamed("editor"), demandSecondPerson)

@@ -44,7 +44,27 @@ func RecallTree(tx *txn.Tx, old *txn.Execution) (*orrerypb.TreeRecord, error) {
 	if len(old.Parents) > 0 {
 		markDecided(tree, old.Uid)
 	}
+	recallStarters(tx, tree, again)
 	return tree, nil
+}
+
+// recallStarters adds to a tree the people who have started, retried or marked its executions of the jobs in again, and
+// of the jobs that those need, directly or not. Without that, they could approve the redo as a second person.
+func recallStarters(tx *txn.Tx, tree *orrerypb.TreeRecord, again []uint64) {
+	var needs []orrery.Need
+	for _, uid := range again {
+		needs = append(needs, tx.Job(uid).Def.Job.Needs...)
+	}
+	uids := slices.Clone(again)
+	for _, before := range txn.Upstream(needs, tx.NeededJob) {
+		uids = append(uids, before.Uid)
+	}
+	slices.Sort(uids)
+	for _, uid := range slices.Compact(uids) {
+		for x := range history.InChain(tx, uid, tree.Root) {
+			noteStarter(tx, tree, x)
+		}
+	}
 }
 
 // treeForRepair returns the tree in which x repairs old, or nil. A redo that was dropped before it started has let its

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"iter"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -114,12 +115,23 @@ func successIn(tree *orrerypb.TreeRecord, id uint64) *orrerypb.Parent {
 // LatestInChain returns the closed execution of the job uid whose end counts in the tree of root, or nil if the history
 // has none.
 func LatestInChain(tx *txn.Tx, uid, root uint64) *txn.Execution {
-	sinceRoot := slices.DeleteFunc(load.AllClosedIDs(tx.KV, uid), func(id uint64) bool { return id < root })
-	slices.Sort(sinceRoot)
-	for _, id := range slices.Backward(sinceRoot) {
-		if x := tx.Execution(id); x.Root == root && facts.CountsInChain(x.ExecutionRecord) {
+	for x := range InChain(tx, uid, root) {
+		if facts.CountsInChain(x.ExecutionRecord) {
 			return x
 		}
 	}
 	return nil
+}
+
+// InChain returns the closed executions that the history has of the job uid in the chain of root, the latest first.
+func InChain(tx *txn.Tx, uid, root uint64) iter.Seq[*txn.Execution] {
+	return func(yield func(*txn.Execution) bool) {
+		sinceRoot := slices.DeleteFunc(load.AllClosedIDs(tx.KV, uid), func(id uint64) bool { return id < root })
+		slices.Sort(sinceRoot)
+		for _, id := range slices.Backward(sinceRoot) {
+			if x := tx.Execution(id); x.Root == root && !yield(x) {
+				return
+			}
+		}
+	}
 }
