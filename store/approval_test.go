@@ -268,6 +268,22 @@ func TestARedoKnowsWhoStartedItsChain(t *testing.T) {
 	approveAndRun(7)
 }
 
+func TestARedoKnowsWhoRetriedASideBranch(t *testing.T) {
+	s := newApprovals(t, "put build", "put docs needs=build", "put publish needs=docs", "put deploy needs=build")
+	s.edit(personNamed("editor"), demandSecondPerson)
+	s.do("run build", "work 1 ok", "chain 1 docs", "work 2 ok", "chain 2 publish", "work 3 fail")
+	s.as(personNamed("retrier"), "retry 3")
+	s.do("work 4 ok", "chain 1 deploy")
+	const refusal = "forbidden: this run needs a second person: retrier"
+	begins(t, s.answer(personNamed("retrier"), &orrerypb.Approve{Execution: 5}), refusal)
+	begins(t, s.answer(personNamed("approver"), &orrerypb.Approve{Execution: 5}), "done")
+	s.do("work 5 ok")
+
+	s.as(personNamed("other"), "retry 5 redo")
+	begins(t, s.answer(personNamed("retrier"), &orrerypb.Approve{Execution: 6}), refusal)
+	begins(t, s.answer(personNamed("approver"), &orrerypb.Approve{Execution: 6}), "done")
+}
+
 func TestOnlyAnApproverMarksARejectedRunAsDone(t *testing.T) {
 	s := newApprovals(t, "put deploy")
 	s.edit(personNamed("editor"), demandSecondPerson)

@@ -44,25 +44,28 @@ func RecallTree(tx *txn.Tx, old *txn.Execution) (*orrerypb.TreeRecord, error) {
 	if len(old.Parents) > 0 {
 		markDecided(tree, old.Uid)
 	}
-	recallStarters(tx, tree, again)
+	recallStarters(tx, tree, tx.Job(old.Uid))
 	return tree, nil
 }
 
-// recallStarters adds to a tree the people who have started, retried or marked its executions of the jobs in again, and
-// of the jobs that those need, directly or not. Without that, they could approve the redo as a second person.
-func recallStarters(tx *txn.Tx, tree *orrerypb.TreeRecord, again []uint64) {
-	var needs []orrery.Need
-	for _, uid := range again {
-		needs = append(needs, tx.Job(uid).Def.Job.Needs...)
-	}
-	uids := slices.Clone(again)
-	for _, before := range txn.Upstream(needs, tx.NeededJob) {
-		uids = append(uids, before.Uid)
-	}
-	slices.Sort(uids)
-	for _, uid := range slices.Compact(uids) {
-		for x := range history.InChain(tx, uid, tree.Root) {
-			noteStarter(tx, tree, x)
+// recallStarters adds to a tree the people who have started, retried or marked one of its executions, on any branch.
+// Without that, they could approve the redo of j as a second person.
+func recallStarters(tx *txn.Tx, tree *orrerypb.TreeRecord, j *txn.Job) {
+	// The chain began with j or with a job before it. Beginning with the farthest covers most of the others in one walk.
+	origins := append([]*txn.Job{j}, txn.Upstream(j.Def.Job.Needs, tx.NeededJob)...)
+	seen := map[uint64]bool{}
+	for _, origin := range slices.Backward(origins) {
+		if seen[origin.Uid] {
+			continue
+		}
+		for _, uid := range tx.Descendants(origin, load.EdgeNeeds) {
+			if seen[uid] {
+				continue
+			}
+			seen[uid] = true
+			for x := range history.InChain(tx, uid, tree.Root) {
+				noteStarter(tx, tree, x)
+			}
 		}
 	}
 }
