@@ -288,12 +288,12 @@ func (n *Node) transferTo(successor *peer) {
 	if n.role != leader || n.lead.transferee != nil || n.host.Chance("raft/no-transfer") {
 		return
 	}
-	if successor.match < successor.askedAt {
+	if successor.match < successor.offered {
 		n.host.Probe(probeTransferDropped)
 		return
 	}
 	n.host.Probe(probeTransferBegun)
-	successor.askedAt = n.log.last()
+	successor.offered = n.log.last()
 	n.lead.transferee = successor
 	n.lead.until = n.host.Now() + n.cfg.ElectionTimeout.Hi
 	n.maybeTimeoutNow()
@@ -388,7 +388,7 @@ type peer struct {
 	match    uint64   // its disk matches our log up to here
 	inflight []uint64 // last entries of unanswered frames
 	round    uint64   // latest round it answered
-	askedAt  uint64   // our last entry when it was last asked to lead
+	offered  uint64   // our last entry when it was last asked to lead
 
 	progressAt time.Duration // when it last accepted an entry, or was up to date
 	ackedAt    time.Duration // when it last accepted an entry
