@@ -65,6 +65,19 @@ func (s *sink) after(moment time.Time) (arrival, bool) {
 	return arrival{}, false
 }
 
+// repeats describes the calls that repeat a due time in a window. Unlike breaches, it does not excuse a retry.
+func (s *sink) repeats(from, to time.Time) (found []string) {
+	seen := map[string]bool{}
+	for _, a := range s.all() {
+		work := fmt.Sprintf("%s: due time %v", a.job, a.due)
+		if seen[work] && a.due.After(from) && a.due.Before(to) {
+			found = append(found, fmt.Sprintf("%s in attempt %s", work, a.attempt))
+		}
+		seen[work] = true
+	}
+	return found
+}
+
 // breaches returns the violations of "each due time once" among the due times of periodic jobs in a window.
 func (s *sink) breaches(jobs []string, every time.Duration, from, to time.Time) (found []string) {
 	byJob := map[string][]arrival{}

@@ -38,17 +38,7 @@ func TestUpgradeOfAFormerRelease_upgrade(t *testing.T) {
 	c.up()
 
 	// The earlier release writes jobs of each kind and history, and starts long-running processes.
-	beats := make([]string, 20)
-	for i := range beats {
-		beats[i] = fmt.Sprintf("beat-%d", i)
-		c.put(api.Job{
-			Name:           beats[i],
-			Schedule:       "@every 1s",
-			Executor:       "http",
-			ExecutorConfig: map[string]string{"method": "POST", "url": s.URL},
-			Misfire:        "all",
-		})
-	}
+	beats := c.putBeats(s, isPreview(t, former))
 	c.put(api.Job{
 		Name:           "past",
 		Schedule:       "@manually",
@@ -137,11 +127,49 @@ func TestUpgradeOfAFormerRelease_upgrade(t *testing.T) {
 	}
 	c.fires(s, time.Now())
 	c.complete(s, beats, begin, end) // none of them runs again
-	for _, job := range held[:2] {   // they ran when the backup was taken, and the cluster has seen them end
+	if repeats := s.repeats(begin, end); len(repeats) > 0 {
+		t.Errorf("due times were called again:\n%s", strings.Join(repeats, "\n"))
+	}
+	for _, job := range held[:2] { // they ran when the backup was taken, and the cluster has seen them end
 		if x := c.ended(job); x.State != "succeeded" || c.starts(job) != 1 {
 			t.Errorf("after the restore %s is %s, and has started %d times", job, x.State, c.starts(job))
 		}
 	}
+}
+
+// isPreview reports whether a program is of a release before 1.0.0. Those have no number.
+func isPreview(t *testing.T, program string) bool {
+	t.Helper()
+	version, err := exec.Command(program, "version").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return bytes.HasPrefix(version, []byte("orrery devel "))
+}
+
+// putBeats writes jobs that call the sink every second, and returns their names.
+//
+// For a preview they get a retry. If a member stops while an attempt is on its way there, the state of a preview
+// records a loss, whereas later states place the attempt again. docs/known-issues.md gives the same advice.
+func (c *cluster) putBeats(s *sink, forPreview bool) []string {
+	c.t.Helper()
+	job := api.Job{
+		Schedule:       "@every 1s",
+		Executor:       "http",
+		ExecutorConfig: map[string]string{"method": "POST", "url": s.URL},
+		Misfire:        "all",
+	}
+	if forPreview {
+		job.Retries = 1
+		job.Retry = &api.Retry{Backoff: &api.Backoff{Initial: api.DurationOrDefault(100 * time.Millisecond)}}
+	}
+	names := make([]string, 20)
+	for i := range names {
+		names[i] = fmt.Sprintf("beat-%d", i)
+		job.Name = names[i]
+		c.put(job)
+	}
+	return names
 }
 
 // hold starts a job on a member that runs until the test releases it. It is retried if it is lost.
