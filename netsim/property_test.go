@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -163,10 +164,8 @@ func (m *machine) checkAdmission(t *rapid.T, f Frame, got Verdict, waiting int) 
 			allowed = append(allowed, Dropped)
 		}
 	}
-	for _, v := range allowed {
-		if v == got {
-			return
-		}
+	if slices.Contains(allowed, got) {
+		return
 	}
 	t.Fatalf("frame %s→%s was %v, want one of %v", f.From, f.To, got, allowed)
 }

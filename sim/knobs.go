@@ -173,7 +173,7 @@ var dropKnobs = func() (knobs orrery.Knobs) {
 		{"notifier", "NotifyDone"},
 		{"store", "ReadDue ReadReady"},
 	} {
-		for _, message := range strings.Fields(of.messages) {
+		for message := range strings.FieldsSeq(of.messages) {
 			knobs = append(knobs, orrery.Knob{
 				Name: dropKnob(of.actor, message), Component: strings.ToUpper(of.actor[:1]) + of.actor[1:],
 				Breaks: "the " + of.actor + " stops receiving " + message + " after a normal start",

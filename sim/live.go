@@ -228,8 +228,7 @@ func (l *Live) Take(st scenario.Step, done func(*orrerypb.Response)) error {
 
 // firstError returns the first error without its file and line, which do not exist here.
 func firstError(err error) error {
-	var all scenario.Errors
-	if errors.As(err, &all) {
+	if all, ok := errors.AsType[scenario.Errors](err); ok {
 		return errors.New(all[0].Text)
 	}
 	return err

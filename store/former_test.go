@@ -88,7 +88,7 @@ func TestUnraisedStateMatchesReleases(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newScript()
 			defer func() { _ = s.state.Close() }()
-			for _, line := range strings.Split(strings.TrimSpace(string(f.file(t, "commands"))), "\n") {
+			for line := range strings.SplitSeq(strings.TrimSpace(string(f.file(t, "commands"))), "\n") {
 				switch {
 				case line == "roll-back":
 					// Only the leader computes a restore, so releases may differ in it. The other servers get its

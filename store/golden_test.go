@@ -58,7 +58,7 @@ func testScript(t *testing.T, path string) {
 
 // runBlock runs the commands of a block; any is false for a block of comments.
 func runBlock(s *script, commands string) (printed string, any bool) {
-	for _, line := range strings.Split(commands, "\n") {
+	for line := range strings.SplitSeq(commands, "\n") {
 		if line != "" && line[0] != '#' {
 			printed += s.run(line)
 			any = true

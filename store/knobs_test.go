@@ -235,7 +235,7 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 func runCommands(t *testing.T, commands string) (printed string, wrong error) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
-	for _, line := range strings.Split(strings.TrimSpace(commands), "\n") {
+	for line := range strings.SplitSeq(strings.TrimSpace(commands), "\n") {
 		printed += s.run(strings.TrimSpace(line))
 	}
 	return printed, s.state.CheckInvariants()

@@ -70,7 +70,7 @@ func raising(version uint32) *orrerypb.Command {
 func randomHistory(t *testing.T, release uint32) *script {
 	s := newScriptAs(release)
 	t.Cleanup(func() { _ = s.state.Close() })
-	for _, line := range strings.Split("put a retries=1 next=1m\nput b needs=a\nrun a request=r\nassign 1 on=m1\ndone 1 ok output=x\nrun a\nassign 2 on=m1\ndone 2 fail", "\n") {
+	for line := range strings.SplitSeq("put a retries=1 next=1m\nput b needs=a\nrun a request=r\nassign 1 on=m1\ndone 1 ok output=x\nrun a\nassign 2 on=m1\ndone 2 fail", "\n") {
 		s.run(line)
 	}
 	return s

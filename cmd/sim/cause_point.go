@@ -163,9 +163,9 @@ func (c *bisector) stepAt(at time.Duration) uint64 {
 // bracket returns the last point of a line at which the failure was not inevitable, and
 // the next point. If there is none, both are the start.
 func (c *bisector) bracket(line []share) (escaped, inevitable uint64) {
-	for i := len(line) - 1; i >= 0; i-- {
-		if !c.inevitable(line[i]) {
-			return line[i].Step, line[min(i+1, len(line)-1)].Step
+	for i, point := range slices.Backward(line) {
+		if !c.inevitable(point) {
+			return point.Step, line[min(i+1, len(line)-1)].Step
 		}
 	}
 	return 0, 0

@@ -125,8 +125,8 @@ func (f *engineFlags) check() error {
 
 // joinOr turns a list such as "model, sandbox, live" into "model, sandbox or live".
 func joinOr(list string) string {
-	if i := strings.LastIndex(list, ", "); i >= 0 {
-		return list[:i] + " or " + list[i+2:]
+	if others, last, found := strings.CutLast(list, ", "); found {
+		return others + " or " + last
 	}
 	return list
 }

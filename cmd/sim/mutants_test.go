@@ -258,7 +258,7 @@ func TestCtrlCStopsMutants(t *testing.T) {
 func TestScenariosOfMutants(t *testing.T) {
 	named := func(name, knobs string, must bool) *scenario.Scenario {
 		s := &scenario.Scenario{Name: "must-fail/" + name + extension, About: "As another did."}
-		for _, k := range strings.Fields(knobs) {
+		for k := range strings.FieldsSeq(knobs) {
 			s.Knobs = append(s.Knobs, scenario.Knob{Name: k})
 		}
 		if must {

@@ -42,10 +42,8 @@ func AccountName(userName, tag string) string { return userName + accountMark + 
 
 // UserNameOf returns the user name in an AccountName, or else the whole name.
 func UserNameOf(name string) string {
-	if i := strings.LastIndex(name, accountMark); i >= 0 {
-		return name[:i]
-	}
-	return name
+	user, _, _ := strings.CutLast(name, accountMark)
+	return user
 }
 
 const accountMark = " (account "

@@ -34,7 +34,7 @@ func onDays(text string, days schedule.Days) Job {
 
 func needsOf(edges string) func(string) []string {
 	needs := map[string][]string{}
-	for _, edge := range strings.Fields(edges) {
+	for edge := range strings.FieldsSeq(edges) {
 		job, need, _ := strings.Cut(edge, ">")
 		needs[job] = append(needs[job], need)
 	}

@@ -288,8 +288,7 @@ func parseBase64(text string) ([]byte, error) {
 
 func parseRegexp(text string) (*regexp.Regexp, error) {
 	r, err := regexp.Compile(text)
-	var wrong *syntax.Error
-	if errors.As(err, &wrong) { // omits the text, which the caller adds
+	if wrong, ok := errors.AsType[*syntax.Error](err); ok { // omits the text, which the caller adds
 		return nil, check.Invalidf("expected a regular expression: %s", wrong.Code)
 	}
 	return r, err

@@ -15,7 +15,7 @@ func lineup(lines ...string) (all []Candidate) {
 	for _, line := range lines {
 		name, tags, _ := strings.Cut(line, " ")
 		c := Candidate{Member: name, Tags: map[string]string{}}
-		for _, tag := range strings.Fields(tags) {
+		for tag := range strings.FieldsSeq(tags) {
 			key, value, _ := strings.Cut(tag, "=")
 			c.Tags[key] = value
 		}

@@ -19,7 +19,7 @@ func TestEveryProtocolRuleHasATest(t *testing.T) {
 	}
 	tests := testsByFolder(t)
 	rules := 0
-	for _, line := range strings.Split(string(text), "\n") {
+	for line := range strings.SplitSeq(string(text), "\n") {
 		cells := strings.Split(line, "|")
 		if len(cells) != 4 || strings.HasPrefix(cells[1], "---") || strings.TrimSpace(cells[1]) == "rule" {
 			continue

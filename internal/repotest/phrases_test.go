@@ -139,7 +139,7 @@ func TestMarkersAreStillWritten(t *testing.T) {
 				markerReader, quoted, folder)
 		}
 	}
-	for _, part := range strings.Split(string(text), "\n\n") {
+	for part := range strings.SplitSeq(string(text), "\n\n") {
 		if _, export, found := strings.Cut(part, "\nexport "); found && !writtenIn.MatchString(part) {
 			t.Errorf("%s: %.30s… does not say where its marker is written", markerReader, export)
 		}

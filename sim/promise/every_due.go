@@ -170,7 +170,7 @@ func (w *dueWalk) next(after int64) int64 {
 
 // requireUntil records undecided due times up to a stamp.
 func (w *dueWalk) requireUntil(until int64, at time.Duration, what string) {
-	for n := 0; n < maxMissed; n++ {
+	for range maxMissed {
 		due := w.next(w.cursor)
 		if due == 0 || due > until {
 			break

@@ -467,7 +467,7 @@ func (op operation) text(out outcome) string {
 	if op.verb == readJob || op.verb == jointWrite {
 		return out.text()
 	}
-	asked := strings.SplitN(requestText(op.request.Request), " ", 2)[0]
+	asked, _, _ := strings.Cut(requestText(op.request.Request), " ")
 	if op.check != 0 {
 		asked += fmt.Sprintf(" of version %d", op.check)
 	}

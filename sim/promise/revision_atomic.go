@@ -223,10 +223,8 @@ func (w *revisions) decided(c *Commit, e *orrerypb.Event) {
 // checkBase checks that a command for the current version is behind a decision.
 func (w *revisions) checkBase(c *Commit, e *orrerypb.Event, j *jobHead) {
 	bases := w.bases[headKey{orrery.UID(e.GetUid()), e.GetDueNs()}]
-	for _, version := range bases {
-		if version == j.version {
-			return
-		}
+	if slices.Contains(bases, j.version) {
+		return
 	}
 	if len(bases) > 0 {
 		w.violation(c.At, "%s was decided from %s on at %s for version %d, while version %d was in force",

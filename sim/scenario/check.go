@@ -206,13 +206,13 @@ func (x jobIndex) find(name string) (int, bool) {
 
 // familyOf returns the position of the family to which the job called name belongs.
 func (x jobIndex) familyOf(name string) (int, bool) {
-	dash := strings.LastIndexByte(name, '-')
-	if dash < 0 {
+	family, number, hasDash := strings.CutLast(name, "-")
+	if !hasDash {
 		return 0, false
 	}
-	i, found := x.families[name[:dash]]
-	n, err := strconv.Atoi(name[dash+1:])
-	return i, found && err == nil && n >= 1 && n <= x.s.Jobs[i].Times && strconv.Itoa(n) == name[dash+1:]
+	i, found := x.families[family]
+	n, err := strconv.Atoi(number)
+	return i, found && err == nil && n >= 1 && n <= x.s.Jobs[i].Times && strconv.Itoa(n) == number
 }
 
 // single reports whether name is a single job, defined at the start or written by a step.

@@ -79,7 +79,7 @@ func allWords() []string {
 func TestReferenceHasAnExampleOfEveryWord_golden(t *testing.T) {
 	shown := map[string]bool{}
 	for _, text := range examples(t) {
-		for _, line := range strings.Split(text, "\n") {
+		for line := range strings.SplitSeq(text, "\n") {
 			l := split(1, line)
 			for i, tok := range l.toks {
 				shown[tok.text] = true

@@ -308,7 +308,7 @@ func TestDevAgentRunsJobs(t *testing.T) {
 		return false
 	})
 	page := r.must("GET", "/metrics", nil)
-	for _, name := range strings.Fields(`orrery_lateness_seconds_count orrery_attempts_total{outcome="succeeded",reason=""} orrery_raft_term go_goroutines orrery_leader orrery_attempts_running
+	for name := range strings.FieldsSeq(`orrery_lateness_seconds_count orrery_attempts_total{outcome="succeeded",reason=""} orrery_raft_term go_goroutines orrery_leader orrery_attempts_running
 		orrery_members_alive orrery_members_failed orrery_members_left orrery_member_failed{member="n1"} orrery_executions_open orrery_notifications_waiting
 		orrery_schedule_paused orrery_writes_paused orrery_disk_free_bytes orrery_disk_size_bytes orrery_frames_sent_total orrery_frames_received_total
 		orrery_frames_queued orrery_frames_queued_bytes orrery_frames_dropped_total{reason="late"} orrery_peers_connected orrery_handshakes_refused_total`) {

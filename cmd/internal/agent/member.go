@@ -9,6 +9,7 @@ import (
 	"maps"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -158,8 +159,8 @@ func (m *member) close() error {
 	m.stopLoops()
 	m.loops.Wait()
 	var errs []error
-	for i := len(m.closers) - 1; i >= 0; i-- {
-		errs = append(errs, m.closers[i]())
+	for _, closer := range slices.Backward(m.closers) {
+		errs = append(errs, closer())
 	}
 	m.closers = nil
 	return errors.Join(errs...)

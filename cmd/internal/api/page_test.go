@@ -63,8 +63,8 @@ func TestDocTablesMatchCode_golden(t *testing.T) {
 			t.Errorf("the other spellings in docs/reference.md have no row for the field %s", name)
 		}
 	}
-	for i := range reflect.TypeFor[api.Job]().NumField() {
-		if name := jsonName(reflect.TypeFor[api.Job]().Field(i)); !p.documented[name] {
+	for field := range reflect.TypeFor[api.Job]().Fields() {
+		if name := jsonName(field); !p.documented[name] {
 			t.Errorf("docs/reference.md lacks the field %s", name)
 		}
 	}
@@ -233,8 +233,8 @@ func (p *page) field(f reflect.StructField, path string) string {
 		} else if f.Type.Kind() == reflect.Map {
 			path += ".NAME"
 		}
-		for i := range t.NumField() {
-			rows += p.field(t.Field(i), path+".")
+		for field := range t.Fields() {
+			rows += p.field(field, path+".")
 		}
 		return rows
 	}

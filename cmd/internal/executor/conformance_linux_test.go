@@ -107,7 +107,7 @@ func (m *suiteMachine) mark(fence orrery.Fence) string {
 // pids returns the process ids in a mark file.
 func (*suiteMachine) pids(mark string) (pids []int) {
 	b, _ := os.ReadFile(mark)
-	for _, word := range strings.Fields(string(b)) {
+	for word := range strings.FieldsSeq(string(b)) {
 		if pid, err := strconv.Atoi(word); err == nil {
 			pids = append(pids, pid)
 		}

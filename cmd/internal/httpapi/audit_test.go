@@ -117,7 +117,7 @@ next:
 			}
 		}
 		var result []string
-		for _, word := range strings.Fields(line) {
+		for word := range strings.FieldsSeq(line) {
 			key, value, _ := strings.Cut(strings.TrimPrefix(word, "audit."), "=")
 			if key == "when" || key == "action" || (key == "on" && value != `""`) || key == "status" {
 				result = append(result, value)

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strconv"
@@ -50,9 +51,7 @@ func (f *follower) Ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Respon
 func (f *follower) ask(a *API, path string, headers http.Header) string {
 	r := httptest.NewRequest("GET", "/v1/jobs/any"+path, nil)
 	r.Host = "localhost"
-	for name, values := range headers {
-		r.Header[name] = values
-	}
+	maps.Copy(r.Header, headers)
 	w := httptest.NewRecorder()
 	a.ServeHTTP(w, r)
 	text := strconv.Itoa(w.Code)

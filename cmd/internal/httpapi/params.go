@@ -240,9 +240,8 @@ func (p param) parse(field reflect.Value, values []string) (err error) {
 		}
 	default:
 		if enum := p.Tag.Get("enum"); enum != "" && text != "" && !slices.Contains(strings.Split(enum, ","), text) {
-			last := strings.LastIndexByte(enum, ',')
-			return orrery.Invalidf("%s %q: expected %s or %s",
-				p.name, text, strings.ReplaceAll(enum[:last], ",", ", "), enum[last+1:])
+			others, last, _ := strings.CutLast(enum, ",")
+			return orrery.Invalidf("%s %q: expected %s or %s", p.name, text, strings.ReplaceAll(others, ",", ", "), last)
 		}
 		field.SetString(text)
 	}

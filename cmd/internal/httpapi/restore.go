@@ -112,8 +112,7 @@ func readFile(c *call) ([]byte, error) {
 	for err == nil && (part == nil || part.FormName() != "file") {
 		part, err = reader.NextPart()
 	}
-	var long *http.MaxBytesError
-	if errors.As(err, &long) {
+	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return nil, err
 	}
 	if err != nil {

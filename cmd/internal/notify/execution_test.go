@@ -36,23 +36,23 @@ func failed(output string) (*orrerypb.Notification, *orrerypb.ExecutionRecord) {
 		}
 	}
 	return &orrerypb.Notification{
-			Id:        7,
-			Kind:      "after",
-			Job:       "backup",
-			Execution: 42,
-			Outcome:   uint32(orrery.OutcomeFailed),
-			Reason:    "exit",
-			AtNs:      ended.UnixNano(),
-		}, &orrerypb.ExecutionRecord{
-			Id:        42,
-			JobName:   "backup",
-			StartedNs: ended.Add(-time.Minute).UnixNano(),
-			Outcome:   uint32(orrery.OutcomeFailed),
-			Slots: []*orrerypb.SlotRecord{
-				slot("m1", orrery.OutcomeSucceeded, "fine"),
-				slot("m2", orrery.OutcomeFailed, output),
-			},
-		}
+		Id:        7,
+		Kind:      "after",
+		Job:       "backup",
+		Execution: 42,
+		Outcome:   uint32(orrery.OutcomeFailed),
+		Reason:    "exit",
+		AtNs:      ended.UnixNano(),
+	}, &orrerypb.ExecutionRecord{
+		Id:        42,
+		JobName:   "backup",
+		StartedNs: ended.Add(-time.Minute).UnixNano(),
+		Outcome:   uint32(orrery.OutcomeFailed),
+		Slots: []*orrerypb.SlotRecord{
+			slot("m1", orrery.OutcomeSucceeded, "fine"),
+			slot("m2", orrery.OutcomeFailed, output),
+		},
+	}
 }
 
 // The report is Dkron's, line by line.

@@ -542,8 +542,7 @@ func checkRedirect(next *http.Request, before []*http.Request) error {
 
 // withoutAddress removes the address from a client error.
 func withoutAddress(err error) error {
-	var inner *url.Error
-	if errors.As(err, &inner) {
+	if inner, ok := errors.AsType[*url.Error](err); ok {
 		err = inner.Err
 	}
 	if errors.Is(err, context.DeadlineExceeded) {

@@ -219,8 +219,8 @@ func (f filler) fill(v reflect.Value) {
 		v.Set(reflect.MakeMap(t))
 		v.SetMapIndex(key, value)
 	case reflect.Struct:
-		for i := range v.NumField() {
-			field := v.Field(i)
+		for _, field := range v.Fields() {
+			field := field
 			f.fill(reflect.NewAt(field.Type(), unsafe.Pointer(field.UnsafeAddr())).Elem())
 		}
 	case reflect.Pointer:

@@ -138,7 +138,7 @@ func TestAnAssistantSendsBackWhatItRead_alone(t *testing.T) {
 	c := converse(t, &mcp.CommandTransport{
 		Command: exec.Command(g.program, "mcp", "--addr", g.url, "--token", "admin"),
 	})
-	for _, name := range strings.Fields("dump feed call told box") {
+	for name := range strings.FieldsSeq("dump feed call told box") {
 		read := c.ask("job", arguments{"job": name}, "redacted")
 		c.ask("plan", arguments{"definitions": read}, "unchanged: 1 definition")
 		later := strings.Replace(read, "0 3", "0 4", 1)

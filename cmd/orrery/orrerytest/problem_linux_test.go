@@ -42,7 +42,7 @@ func TestAPauseWithoutAnEndCanBeAcknowledged_long(t *testing.T) {
 
 func TestEveryCommandCountsTheSameProblems(t *testing.T) {
 	s := newMemorySession(t)
-	for _, job := range strings.Fields("a b c d e f g") { // more than have a sentence
+	for job := range strings.FieldsSeq("a b c d e f g") { // more than have a sentence
 		s.apply(`{name: ` + job + `, schedule: "@manually", command: "false"}`)
 		s.do("job run " + job)
 	}

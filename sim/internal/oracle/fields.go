@@ -88,7 +88,7 @@ func (r *fieldReader) fail(format string, args ...any) {
 // values parses a list whose members are the same in every month.
 func (r *fieldReader) values(text string, at fieldKind) []bool {
 	set := make([]bool, at.high+1)
-	for _, item := range strings.Split(text, ",") {
+	for item := range strings.SplitSeq(text, ",") {
 		r.member(item, at, set)
 	}
 	return set
@@ -99,7 +99,7 @@ func (r *fieldReader) dates(
 	text string, at fieldKind, of func(date) int, special func(string) func(date) bool,
 ) []func(date) bool {
 	var found []func(date) bool
-	for _, item := range strings.Split(text, ",") {
+	for item := range strings.SplitSeq(text, ",") {
 		if matches := special(strings.ToUpper(item)); matches != nil {
 			found = append(found, matches)
 			continue

@@ -194,9 +194,9 @@ func TestEachKeyIsReadFromEachSource(t *testing.T) {
 
 func TestEveryFieldHasAKey(t *testing.T) {
 	typ := reflect.TypeFor[Config]()
-	for i := range typ.NumField() {
-		if _, ok := lookup(typ.Field(i).Tag.Get("koanf")); !ok {
-			t.Errorf("%s has no key", typ.Field(i).Name)
+	for field := range typ.Fields() {
+		if _, ok := lookup(field.Tag.Get("koanf")); !ok {
+			t.Errorf("%s has no key", field.Name)
 		}
 	}
 }
@@ -489,9 +489,9 @@ func TestAPIDefaultsToLoopbackWithoutTokens(t *testing.T) {
 	write(t, tokens, "# of the machines\n\nci:run:"+strings.Repeat("0", 64)+"\n")
 	token := auth.TokenLine("a", "read", "x")
 	for args, want := range map[string]string{
-		"--encrypt=" + secret:                        "127.0.0.1:8080",
-		"--encrypt=" + secret + " --allow-anonymous": ":8080",
-		"--insecure": ":8080",
+		"--encrypt=" + secret:                                 "127.0.0.1:8080",
+		"--encrypt=" + secret + " --allow-anonymous":          ":8080",
+		"--insecure":                                          ":8080",
 		"--encrypt=" + secret + " --api-token=" + token:       ":8080",
 		"--encrypt=" + secret + " --api-token-file=" + tokens: ":8080",
 		"--encrypt=" + secret + " --http-addr=127.0.0.1":      "127.0.0.1:8080",

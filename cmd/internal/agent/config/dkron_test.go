@@ -172,7 +172,7 @@ func TestUnsupportedDkronSettings(t *testing.T) {
 func TestEveryDkronFlagIsKnown(t *testing.T) {
 	fs := pflag.NewFlagSet("agent", pflag.ContinueOnError)
 	Flags(fs)
-	for _, name := range strings.Fields(`
+	for name := range strings.FieldsSeq(`
 		advertise-addr advertise-rpc-port agent-run-max-retries agent-run-retry-initial-interval agent-run-retry-max-interval
 		bind-addr bootstrap-expect config cronitor-endpoint data-dir datacenter disable-usage-stats dog-statsd-addr dog-statsd-tags
 		enable-prometheus encrypt http-addr join log-level mail-from mail-host mail-password mail-payload mail-port

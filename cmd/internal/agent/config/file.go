@@ -76,8 +76,7 @@ func (l *loader) readFile(path string) {
 		return
 	}
 	documents, err := yaml.Parse(data)
-	var wrong *text.Error
-	if errors.As(err, &wrong) {
+	if wrong, ok := errors.AsType[*text.Error](err); ok {
 		l.problem("", wrong.In(path), wrong.Text)
 		return
 	}

@@ -60,8 +60,7 @@ func Report(err error, stderr io.Writer) int {
 	if text := err.Error(); text != "" {
 		fmt.Fprintln(stderr, "orrery:", text)
 	}
-	var own codedError
-	if errors.As(err, &own) {
+	if own, ok := errors.AsType[codedError](err); ok {
 		return own.code
 	}
 	return cmp.Or(byErrorCode[orrery.CodeOf(err)], Failed)

@@ -317,12 +317,12 @@ func splitAddress(text string, port int) (string, int, error) {
 	if ip, err := netip.ParseAddr(strings.Trim(text, "[]")); err == nil {
 		return ip.String(), port, nil
 	}
-	colon := strings.LastIndexByte(text, ':')
-	if colon < 0 {
+	host, digits, hasPort := strings.CutLast(text, ":")
+	if !hasPort {
 		return text, port, nil
 	}
-	host := strings.Trim(text[:colon], "[]")
-	n, err := strconv.ParseUint(text[colon+1:], 10, 16)
+	host = strings.Trim(host, "[]")
+	n, err := strconv.ParseUint(digits, 10, 16)
 	if _, notIP := netip.ParseAddr(host); err != nil || (strings.Contains(host, ":") && notIP != nil) {
 		return "", 0, fmt.Errorf("%q is not an address: want host:port, with a port up to 65535", text)
 	}

@@ -26,8 +26,8 @@ type raftLayer struct {
 func (l raftLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(l.t.ctx, timeout)
 	defer cancel()
-	if i := strings.LastIndexByte(string(address), '@'); i >= 0 {
-		return l.t.dial(ctx, string(address[i+1:]), string(address[:i]), raftProtocol)
+	if name, hostPort, found := strings.CutLast(string(address), "@"); found {
+		return l.t.dial(ctx, hostPort, name, raftProtocol)
 	}
 	if _, _, err := net.SplitHostPort(string(address)); err != nil {
 		return l.t.dialMember(ctx, string(address), raftProtocol)

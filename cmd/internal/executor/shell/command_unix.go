@@ -249,8 +249,7 @@ func startHint(cmd *program, u platform.User, err error) string {
 
 // cause returns the system's error without wrapping.
 func cause(err error) error {
-	var p *os.PathError
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*os.PathError](err); ok {
 		return p.Err
 	}
 	return err

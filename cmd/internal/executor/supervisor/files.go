@@ -88,7 +88,7 @@ func readAgents(file, start string) (agents []uint64) {
 	if first != start {
 		return nil
 	}
-	for _, line := range strings.Fields(rest) {
+	for line := range strings.FieldsSeq(rest) {
 		var agent uint64
 		if _, err := fmt.Sscan(line, &agent); err != nil {
 			return nil

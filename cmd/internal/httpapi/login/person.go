@@ -187,9 +187,6 @@ func (p *Provider) domainOf(c claims) string {
 	if p.cfg.Issuer == google {
 		return c.text("hd")
 	}
-	address := c.address()
-	if at := strings.LastIndexByte(address, '@'); at >= 0 {
-		return address[at+1:]
-	}
-	return ""
+	_, domain, _ := strings.CutLast(c.address(), "@")
+	return domain
 }

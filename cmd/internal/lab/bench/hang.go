@@ -74,7 +74,7 @@ func longestGap(file string, from, to time.Time) (longest time.Duration, err err
 		return 0, err
 	}
 	previous := from
-	for _, line := range strings.Fields(string(text)) {
+	for line := range strings.FieldsSeq(string(text)) {
 		ns, err := strconv.ParseInt(line, 10, 64)
 		if err != nil {
 			return 0, fmt.Errorf("read the command's starts: %w", err)

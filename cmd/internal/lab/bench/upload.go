@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"mime/multipart"
 	"net/http"
 	"strconv"
@@ -108,9 +109,7 @@ func (c *cluster) transfer(
 	if err != nil {
 		return err
 	}
-	for key, values := range extra {
-		request.Header[key] = values
-	}
+	maps.Copy(request.Header, extra)
 	response, err := c.bench.http.Do(request)
 	if err != nil {
 		return err

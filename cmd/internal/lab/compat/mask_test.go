@@ -29,7 +29,7 @@ func (m *masks) add(text string) error {
 		m.patterns = append(m.patterns, pattern)
 		return err
 	}
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		switch offset, err := time.ParseDuration(word); {
 		case word[0] == '.':
 			m.paths = append(m.paths, word)

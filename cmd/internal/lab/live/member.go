@@ -549,9 +549,7 @@ func (m *Member) Exchange(
 	if token := m.cluster.opts.Token; token != "" {
 		r.Header.Set("Authorization", "Bearer "+token)
 	}
-	for name, values := range header {
-		r.Header[name] = values
-	}
+	maps.Copy(r.Header, header)
 	response, err := m.cluster.client.Do(r)
 	if err != nil {
 		return 0, nil, nil, err

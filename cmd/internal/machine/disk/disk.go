@@ -66,8 +66,7 @@ func Open(dir string) (*Dir, error) {
 
 // withoutPath returns the system's message without the operation and the path.
 func withoutPath(err error) error {
-	var pathErr *os.PathError
-	if errors.As(err, &pathErr) {
+	if pathErr, ok := errors.AsType[*os.PathError](err); ok {
 		return pathErr.Err
 	}
 	return err

@@ -36,8 +36,7 @@ func joinErrors(errs []error) string {
 func parseError(err error, all ...api.Mistake) error {
 	if all == nil {
 		m := api.Mistake{Message: err.Error()}
-		var located *text.Error
-		if errors.As(err, &located) {
+		if located, ok := errors.AsType[*text.Error](err); ok {
 			m = api.Mistake{Line: located.Line, Column: located.Column, Message: located.Text}
 		}
 		all = []api.Mistake{m}

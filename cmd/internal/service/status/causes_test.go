@@ -126,7 +126,7 @@ func (c *cluster) ask(method, path, body string) {
 // put creates a job for each name, with more fields.
 func (c *cluster) put(names, command, more string) {
 	c.t.Helper()
-	for _, name := range strings.Fields(names) {
+	for name := range strings.FieldsSeq(names) {
 		c.ask("POST", "jobs", fmt.Sprintf(`{"name":%q,"executor":"shell","executor_config":{"command":%q},%s}`,
 			name, command, more))
 	}
@@ -139,7 +139,7 @@ func (c *cluster) lose(names string) {
 
 // end runs jobs that hang, and ends their attempts with a result.
 func (c *cluster) end(names string, result orrery.Result) {
-	for _, name := range strings.Fields(names) {
+	for name := range strings.FieldsSeq(names) {
 		c.ask("POST", "jobs/"+name+"/run", "")
 	}
 	time.Sleep(time.Second)

@@ -54,7 +54,7 @@ func TestNoRetryIsAdvisedForDeletedMembers(t *testing.T) {
 		"away deleted": "cancel it and dismiss the rest: orrery execution retry 7",
 	} {
 		x := &orrerypb.ExecutionRecord{Id: 7}
-		for _, name := range strings.Fields(members) {
+		for name := range strings.FieldsSeq(members) {
 			x.Lacking = append(x.Lacking, &orrerypb.Item{Text: name})
 		}
 		if got := s.withoutGoneMembers(cureOf(k), k, x).String(); !strings.HasSuffix(got, want) {

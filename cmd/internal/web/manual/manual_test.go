@@ -99,7 +99,7 @@ func TestReleasedAddressesKeepWorking_golden(t *testing.T) {
 		t.Fatal(err)
 	}
 	site, book := manual.Site(docs.Files, "1.2.3"), open(t, docs.Files)
-	for _, name := range strings.Fields(string(names)) {
+	for name := range strings.FieldsSeq(string(names)) {
 		if _, found := book.Text(name); !found || !resolves(site, name) {
 			t.Errorf("the page %s is gone: add it to moved", name)
 		}

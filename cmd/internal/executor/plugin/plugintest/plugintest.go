@@ -147,7 +147,7 @@ func (p *playedExecutor) execute(ctx context.Context, r *pluginpb.ExecuteRequest
 	case "print": // to stdout and stderr, then wait until the test has seen it
 		fmt.Println("printed")
 		fmt.Fprintln(os.Stderr, "warned", os.Getenv("TMPDIR"))
-		for _, file := range strings.Fields(config["files"]) {
+		for file := range strings.FieldsSeq(config["files"]) {
 			for _, err := os.Stat(file); err != nil; _, err = os.Stat(file) {
 				time.Sleep(time.Millisecond)
 			}

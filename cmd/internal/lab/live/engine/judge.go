@@ -363,8 +363,8 @@ func committedLog(logs map[string][]logEntry) (committed []logEntry, notes []str
 			best = log
 		}
 	}
-	for i := len(best) - 1; i >= 0; i-- {
-		if have[[2]uint64{best[i].index, best[i].term}] > len(logs)/2 {
+	for i, entry := range slices.Backward(best) {
+		if have[[2]uint64{entry.index, entry.term}] > len(logs)/2 {
 			committed = best[:i+1]
 			break
 		}

@@ -150,8 +150,7 @@ func (p *Process) resume() {
 	if p.killed {
 		return
 	}
-	var exit *sys.ExitError
-	if errors.As(p.result, &exit) {
+	if exit, ok := errors.AsType[*sys.ExitError](p.result); ok {
 		p.host.Exited(exit.ExitCode(), nil)
 		return
 	}
