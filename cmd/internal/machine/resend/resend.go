@@ -1,8 +1,8 @@
 // Package resend takes over from net/http the decision of when an HTTP request is sent again.
 //
 // If a reused connection breaks, [http.Transport] repeats a GET, and any request with an Idempotency-Key, on each of
-// its idle connections in turn. Over HTTP/2 it repeats any method, also after PROTOCOL_ERROR, which does not say that
-// the request had no effect. It has no option against either, and reports neither.
+// its idle connections in turn. Over HTTP/2 it repeats any request that the server has refused, up to seven times. It
+// has no option against either, and reports neither.
 //
 // Only [Send] repeats a request. A connection pool, such as [Transport], gives Send functions that try the request once
 // and report how far it got.

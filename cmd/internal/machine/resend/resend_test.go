@@ -124,7 +124,7 @@ func TestAResetStreamIsRepeatedOnceAtMost(t *testing.T) {
 			transport := resend.New(&http.Transport{
 				ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
 			})
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // net/http alone would never end
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // net/http alone would back off for longer
 			got := send(ctx, transport, "POST", s.URL, body)
 			cancel()
 			if s.Dropped.Load() != want || !got.repeated || !errors.Is(got.err, resend.ErrNoResponse) {

@@ -2,11 +2,14 @@ package resend
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
 	"strings"
 	"sync/atomic"
+
+	"golang.org/x/net/http2"
 )
 
 // Transport sends HTTP requests over pooled connections, and writes each request at most twice. Until a request has
@@ -78,7 +81,7 @@ func try(through *http.Transport, r *http.Request) Try {
 	switch {
 	case err == nil:
 		return Try{Response: response}
-	case g.stopped.Load():
+	case g.stopped.Load(), isProtocolReset(err):
 		return Try{Fate: Unanswered, Err: ErrNoResponse}
 	case closedAsIdle(err):
 		return Try{Fate: Unanswered, Err: err}
@@ -96,6 +99,13 @@ func (g *guard) stopIfWritten() bool {
 	g.stopped.Store(true)
 	g.cancel()
 	return true
+}
+
+// isProtocolReset reports whether an HTTP/2 stream was reset with PROTOCOL_ERROR. The request may have had an effect,
+// and a new connection may bring a response.
+func isProtocolReset(err error) bool {
+	reset, ok := errors.AsType[http2.StreamError](err)
+	return ok && reset.Code == http2.ErrCodeProtocol
 }
 
 // closedAsIdle reports whether err comes from a race in [http.Transport]. For a response without a body, net/http marks
