@@ -91,6 +91,7 @@ func rootCommand() *cobra.Command {
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.Version = usage.Release(version)
 	root.SetVersionTemplate(versionLine())
+	usage.SetFlagList(root, 0)
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return usage.FlagError(cmd, err) })
 	root.AddCommand(
 		runCommand(), listCommand(), showCommand(), checkCommand(), traceCommand(), replayCommand(),

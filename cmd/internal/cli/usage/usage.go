@@ -1,5 +1,5 @@
-// Package usage has what the command lines of orrery and sim share: running a command, errors for unknown
-// flags, and the version.
+// Package usage has what the command lines of orrery and sim share: running a command, the list of flags in the
+// help, errors for unknown flags, and the version.
 package usage
 
 import (

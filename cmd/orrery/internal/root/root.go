@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage"
 )
 
 // Execute runs a command line, given without the program's name, and returns the exit code. release is the version that
@@ -39,8 +40,8 @@ func Command(release string) *cobra.Command {
 	}
 	root.Version = release
 	root.SetVersionTemplate(versionLine(release))
+	usage.SetFlagList(root, 120)
 	root.SetUsageTemplate(strings.NewReplacer(
-		".FlagUsages ", ".FlagUsagesWrapped 120 ",
 		"gt (len .Aliases) 0", "false", // the help shows no aliases
 		"not .AllChildCommandsHaveGroup", "false", // the help omits commands that are under no heading
 	).Replace(root.UsageTemplate()))
