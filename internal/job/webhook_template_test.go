@@ -134,7 +134,7 @@ func TestPayload(t *testing.T) {
 			"",
 			`{"a": "\" exit nightly backup"}`,
 		},
-		"what is not UTF-8": {`{"a": "{{.Output}}"}`, "\xff", "", `{"a": "\ufffd"}`},
+		"what is not UTF-8": {`{"a": "{{.Output}}"}`, "\xff", "", "{\"a\": \"\ufffd\"}"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := sent(t, test.payload, test.contentType, failure(test.output)).Payload; got != test.want {
