@@ -130,6 +130,7 @@ type chunkWriter struct{ packed []byte }
 
 func (w *chunkWriter) append(b []byte, format uint32, chunk []byte) []byte {
 	if format == snapshotfile.Packed {
+		//lint:ignore SA1019 S2 is part of the released format, which older members must read
 		w.packed = s2.Encode(w.packed[:cap(w.packed)], chunk)
 		chunk = w.packed
 	}
