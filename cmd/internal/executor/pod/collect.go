@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
@@ -60,9 +59,8 @@ func (c collector) collect(v view) task.Exit {
 
 // noteEarlyFailures adds a note for each container that had failed by itself before the pod was stopped.
 func (c collector) noteEarlyFailures(p *Pod) {
-	last := p.lastExit()
 	for _, other := range p.Status.ContainerStatuses {
-		if exit := other.exit(); exit.failed() && last != nil && last.FinishedAt.Sub(exit.FinishedAt) > time.Second && !p.stoppedBefore(exit) {
+		if exit := other.exit(); p.isEarlyFailure(exit) {
 			c.out.Note("the container " + other.Name + " " + exit.describe())
 		}
 	}

@@ -173,6 +173,15 @@ func (p *Pod) stoppedBefore(t *termination) bool {
 	return signalled || t.FinishedAt.After(p.Metadata.DeletionTimestamp)
 }
 
+// isEarlyFailure reports whether a container had failed by itself before the pod was stopped. t may be nil.
+func (p *Pod) isEarlyFailure(t *termination) bool {
+	if !t.failed() || p.stoppedBefore(t) {
+		return false
+	}
+	last := p.lastExit() // a final status may lack the exit of a container that was killed
+	return last == nil || last.FinishedAt.Sub(t.FinishedAt) > time.Second
+}
+
 func (p *Pod) activeDeadline() time.Duration {
 	return time.Duration(p.Spec.ActiveDeadlineSeconds) * time.Second
 }

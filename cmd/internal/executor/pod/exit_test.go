@@ -77,6 +77,39 @@ func TestJudgeStatus(t *testing.T) {
 	}
 }
 
+func TestAFailureBeforeTheTimeoutIsTold(t *testing.T) {
+	const (
+		early   = `"terminated": {"exitCode": 3, "finishedAt": "2020-01-01T00:00:02Z"}`
+		killed  = `"terminated": {"exitCode": 137, "finishedAt": "2020-01-01T00:00:17Z"}`
+		running = `"running": {}`
+		unknown = `"terminated": {"exitCode": 137, "reason": "ContainerStatusUnknown"}`
+	)
+	for name, c := range map[string]struct {
+		job, other string
+		want       bool
+	}{
+		"the other was killed":            {early, killed, true},
+		"the other is shown as running":   {early, running, true},
+		"the kubelet has lost the other":  {early, unknown, true},
+		"both were killed":                {killed, killed, false},
+		"only the job's kill is reported": {killed, running, false},
+	} {
+		text := fmt.Sprintf(`{
+			"metadata": {"annotations": {%q: "job", %q: "all"}},
+			"spec": {"activeDeadlineSeconds": 15},
+			"status": {"phase": "Failed", "reason": "DeadlineExceeded", "startTime": "2020-01-01T00:00:00Z",
+				"containerStatuses": [{"name": "job", "state": {%s}}, {"name": "other", "state": {%s}}]}
+		}`, containerKey, endsWithKey, c.job, c.other)
+		var p Pod
+		if err := json.Unmarshal([]byte(text), &p); err != nil {
+			t.Fatal(err)
+		}
+		if got := p.isEarlyFailure(p.main().exit()); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
+
 func TestOnlyProofSaysThatAPodNeverRan(t *testing.T) {
 	const (
 		creating = `"state": {"waiting": {"reason": "ContainerCreating"}}`
