@@ -15,6 +15,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/sandbox"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/raft"
@@ -61,7 +62,7 @@ func (f *workFlags) check() error {
 
 func (f *workFlags) checkFormat() error {
 	if f.formats != nil && !slices.Contains(f.formats, f.format) {
-		return fmt.Errorf("--format %s: want %s", f.format, joinOr(strings.Join(f.formats, ", ")))
+		return fmt.Errorf("--format %s: want %s", f.format, usage.Alternatives(f.formats))
 	}
 	return nil
 }
@@ -124,12 +125,7 @@ func (f *engineFlags) check() error {
 }
 
 // joinOr turns a list such as "model, sandbox, live" into "model, sandbox or live".
-func joinOr(list string) string {
-	if others, last, found := strings.CutLast(list, ", "); found {
-		return others + " or " + last
-	}
-	return list
-}
+func joinOr(list string) string { return usage.Alternatives(strings.Split(list, ", ")) }
 
 // checkGuest checks that a file is WebAssembly, so that a wrong path fails before the slow build of the agent.
 func checkGuest(path string) error {
