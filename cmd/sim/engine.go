@@ -15,8 +15,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
-	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/sandbox"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/raft"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -62,7 +62,7 @@ func (f *workFlags) check() error {
 
 func (f *workFlags) checkFormat() error {
 	if f.formats != nil && !slices.Contains(f.formats, f.format) {
-		return fmt.Errorf("--format %s: want %s", f.format, usage.Alternatives(f.formats))
+		return fmt.Errorf("--format %s: want %s", f.format, check.OrList(f.formats))
 	}
 	return nil
 }
@@ -125,7 +125,7 @@ func (f *engineFlags) check() error {
 }
 
 // joinOr turns a list such as "model, sandbox, live" into "model, sandbox or live".
-func joinOr(list string) string { return usage.Alternatives(strings.Split(list, ", ")) }
+func joinOr(list string) string { return check.OrList(strings.Split(list, ", ")) }
 
 // checkGuest checks that a file is WebAssembly, so that a wrong path fails before the slow build of the agent.
 func checkGuest(path string) error {

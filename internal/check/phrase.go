@@ -48,22 +48,19 @@ func Shorten(text string) string {
 	return text
 }
 
-// OrList formats one or more alternatives: "a, b or c".
-func OrList(names []string) string {
-	last := len(names) - 1
-	if last == 0 {
-		return names[0]
-	}
-	return strings.Join(names[:last], ", ") + " or " + names[last]
-}
+// OrList formats alternatives: "a, b or c". It returns "" for none.
+func OrList(names []string) string { return joinList(names, " or ") }
 
-// AndList formats a list with commas and "and".
-func AndList(names []string) string {
+// AndList formats a list: "a, b and c". It returns "" for none.
+func AndList(names []string) string { return joinList(names, " and ") }
+
+// joinList separates the last two names with conjunction, and the others with commas.
+func joinList(names []string, conjunction string) string {
 	if len(names) < 2 {
 		return strings.Join(names, "")
 	}
 	last := len(names) - 1
-	return strings.Join(names[:last], ", ") + " and " + names[last]
+	return strings.Join(names[:last], ", ") + conjunction + names[last]
 }
 
 // Plural formats a count with its noun: "1 date", "2 dates".

@@ -20,6 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // Each parameter is declared once, as a struct field. Its type and tags define how it is parsed, checked and
@@ -240,8 +241,7 @@ func (p param) parse(field reflect.Value, values []string) (err error) {
 		}
 	default:
 		if enum := p.Tag.Get("enum"); enum != "" && text != "" && !slices.Contains(strings.Split(enum, ","), text) {
-			others, last, _ := strings.CutLast(enum, ",")
-			return orrery.Invalidf("%s %q: expected %s or %s", p.name, text, strings.ReplaceAll(others, ",", ", "), last)
+			return orrery.Invalidf("%s %q: expected %s", p.name, text, check.OrList(strings.Split(enum, ",")))
 		}
 		field.SetString(text)
 	}

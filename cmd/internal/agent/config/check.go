@@ -147,8 +147,7 @@ func (p *checks) conflict(key string, value any, format string, args ...any) {
 // oneOf reports a value that is not in the list.
 func (p *checks) oneOf(key, value string, allowed ...string) {
 	if !slices.Contains(allowed, value) {
-		last := len(allowed) - 1
-		p.add(key, strconv.Quote(value), "expected %s or %s", strings.Join(allowed[:last], ", "), allowed[last])
+		p.add(key, strconv.Quote(value), "expected %s", check.OrList(allowed))
 	}
 }
 

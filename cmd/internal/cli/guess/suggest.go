@@ -15,6 +15,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 const (
@@ -198,9 +199,9 @@ func (v Vocabulary) OtherReading(root *cobra.Command, line []string) string {
 	case isPair:
 		return r.cmd.CommandPath()
 	case group != nil: // run watch
-		return usage.Alternatives(below(group, v.pointers(root, words[1])))
+		return check.OrList(below(group, v.pointers(root, words[1])))
 	case isGet(root, words[0]) && singular(words[1]) != words[1]: // get events
-		return usage.Alternatives(v.pointers(root, words[1]))
+		return check.OrList(v.pointers(root, words[1]))
 	}
 	return ""
 }
@@ -216,5 +217,5 @@ func didYouMean(err error, meant []string) error {
 	if len(meant) > maxSuggestions {
 		meant = append(meant[:maxSuggestions-1], fmt.Sprintf("one of %d others", len(meant)-maxSuggestions+1))
 	}
-	return fmt.Errorf("%w: did you mean %s?", err, usage.Alternatives(meant))
+	return fmt.Errorf("%w: did you mean %s?", err, check.OrList(meant))
 }

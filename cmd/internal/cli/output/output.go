@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"reflect"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,6 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // Flags holds the flags that decide how a result is printed: Format is --output, Watch is --watch, and Every is the
@@ -50,10 +50,7 @@ func (out *Flags) formats() []string {
 	return []string{"table", "json", "yaml"}
 }
 
-func (out *Flags) describeFormats() string {
-	all := out.formats()
-	return strings.Join(all[:len(all)-1], ", ") + " or " + all[len(all)-1]
-}
+func (out *Flags) describeFormats() string { return check.OrList(out.formats()) }
 
 // SetDefaultFormat replaces "table" as the default of --output. Call it after [Flags.AddTo].
 func (out *Flags) SetDefaultFormat(cmd *cobra.Command, format string) {

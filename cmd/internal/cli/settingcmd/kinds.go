@@ -14,7 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
-	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // setting describes a field of [api.ClusterConfig].
@@ -139,5 +139,5 @@ func checkChoice(text string, choices ...string) error {
 	if slices.Contains(choices, text) {
 		return nil
 	}
-	return fmt.Errorf("%q: expected %s", text, usage.Alternatives(choices))
+	return fmt.Errorf("%q: expected %s", text, check.OrList(choices))
 }

@@ -8,12 +8,12 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // Execute runs root with the given arguments. It returns soon after ctx is cancelled or a write to stdout
@@ -77,17 +77,8 @@ func FlagError(cmd *cobra.Command, err error, common ...string) error {
 			return fmt.Errorf("%w: did you mean --%s?", err, near)
 		}
 		if len(own) > 0 && len(own) <= maxFlagsListed && !cmd.HasSubCommands() {
-			err = fmt.Errorf("%w: expected %s", err, Alternatives(own))
+			err = fmt.Errorf("%w: expected %s", err, check.OrList(own))
 		}
 	}
 	return fmt.Errorf("%w; see %s --help", err, cmd.CommandPath())
-}
-
-// Alternatives joins words as in "a, b or c".
-func Alternatives(words []string) string {
-	last := len(words) - 1
-	if last < 1 {
-		return strings.Join(words, "")
-	}
-	return strings.Join(words[:last], ", ") + " or " + words[last]
 }

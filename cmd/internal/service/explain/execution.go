@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
@@ -301,10 +302,7 @@ func (c Cluster) whyLate(r *orrerypb.ExecutionRecord, job orrery.Job) string {
 	if len(held) == 0 {
 		return sentence + "."
 	}
-	if last := len(held) - 1; last > 0 {
-		held = []string{strings.Join(held[:last], ", ") + " and " + held[last]}
-	}
-	return sentence + ": it waited " + held[0] + "."
+	return sentence + ": it waited " + check.AndList(held) + "."
 }
 
 func because(reason, member string) string {
