@@ -359,7 +359,7 @@ func TestKeepChildren_long(t *testing.T) {
 	}
 }
 
-// needCgroups ends the test unless the member has cgroups. Only they reach a process that has left its process group.
+// needCgroups ends the test unless the member has cgroups.
 func needCgroups(t *testing.T, m *member) {
 	t.Helper()
 	if len(ownCgroups(m.dir)) == 0 {
@@ -395,7 +395,7 @@ func TestSupervisorDeathKillsKeptChildren(t *testing.T) {
 	waitGone(t, pid)
 }
 
-// Without cgroups, a process that has left the job's group survives, and the record says so.
+// Without cgroups, a process that has left the job's group survives a success, and the record says so.
 func TestEscapedDaemonIsListed(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)

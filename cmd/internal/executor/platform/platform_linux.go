@@ -59,43 +59,36 @@ func (linux) Each(_ Runner, f func(Process)) {
 	defer proc.Close()
 	names, _ := proc.Readdirnames(-1)
 	for _, name := range names {
-		if name[0] < '0' || name[0] > '9' {
-			continue
-		}
-		stat, err := os.ReadFile("/proc/" + name + "/stat")
+		pid, err := strconv.Atoi(name)
 		if err != nil {
-			continue // it has ended
-		}
-		// The program's name, in brackets, may contain anything.
-		begin, end := bytes.IndexByte(stat, '('), bytes.LastIndexByte(stat, ')')
-		fields := bytes.Fields(stat[end+1:])
-		if len(fields) < 22 || fields[0][0] == 'Z' || fields[0][0] == 'X' {
 			continue
 		}
-		number := func(i int) int64 {
-			n, _ := strconv.ParseInt(string(fields[i]), 10, 64)
-			return n
+		if p, runs := readProcess(pid); runs {
+			f(p)
 		}
-		pid, _ := strconv.Atoi(name)
-		f(Process{
-			PID: pid, PGID: int(number(2)), Session: int(number(3)), Name: string(stat[begin+1 : end]),
-			RSS: number(21) * int64(os.Getpagesize()),
-		})
 	}
 }
 
-func (linux) Adopted(variable string) (all []Process) {
-	children, _ := os.ReadFile(fmt.Sprintf("/proc/self/task/%d/children", os.Getpid()))
-	for pid := range strings.FieldsSeq(string(children)) {
-		env, _ := os.ReadFile("/proc/" + pid + "/environ")
-		if !bytes.Contains(append([]byte{0}, env...), []byte("\x00"+variable+"\x00")) {
-			continue
-		}
-		n, _ := strconv.Atoi(pid)
-		name, _ := os.ReadFile("/proc/" + pid + "/comm")
-		all = append(all, Process{PID: n, Name: strings.TrimSpace(string(name))})
+// readProcess describes a process, unless it has ended.
+func readProcess(pid int) (p Process, runs bool) {
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	if err != nil {
+		return Process{}, false
 	}
-	return all
+	// The program's name, in brackets, may contain anything.
+	begin, end := bytes.IndexByte(stat, '('), bytes.LastIndexByte(stat, ')')
+	fields := bytes.Fields(stat[end+1:])
+	if len(fields) < 22 || fields[0][0] == 'Z' || fields[0][0] == 'X' {
+		return Process{}, false
+	}
+	number := func(i int) int64 {
+		n, _ := strconv.ParseInt(string(fields[i]), 10, 64)
+		return n
+	}
+	return Process{
+		PID: pid, PGID: int(number(2)), Session: int(number(3)), Name: string(stat[begin+1 : end]),
+		RSS: number(21) * int64(os.Getpagesize()),
+	}, true
 }
 
 // capable reports whether this process has a capability.

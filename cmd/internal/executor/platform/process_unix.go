@@ -34,8 +34,13 @@ type System interface {
 	HasCgroups() bool
 	// Each calls f for every visible process.
 	Each(run Runner, f func(Process))
-	// Adopted returns adopted processes that were started with a variable.
-	Adopted(variable string) []Process
+	// MarkChildren gives a mark to this process until unmark is called, so that the children that it starts meanwhile
+	// inherit the mark. Calls must not overlap.
+	MarkChildren(m Mark) (unmark func())
+	// MarkOf returns the mark of any process. The result for a process without one equals no [NewMark].
+	MarkOf(pid int) Mark
+	// Adopted returns the adopted processes that have a mark, which must not be 0.
+	Adopted(m Mark) []Process
 	// NextEnded returns a child that has ended, without reaping it, and its process group, or 0 if that is unknown.
 	// pid is 0 if there is none, and -1 if the system cannot tell.
 	NextEnded() (pid, pgid int)
@@ -75,7 +80,9 @@ func (Portable) DropCapabilities()                       {}
 func (Portable) HasCgroups() bool                        { return false }
 func (Portable) NextEnded() (pid, pgid int)              { return anyChild, 0 }
 func (Portable) InheritedMemory() int64                  { return 0 }
-func (Portable) Adopted(string) []Process                { return nil }
+func (Portable) MarkChildren(Mark) (unmark func())       { return func() {} }
+func (Portable) MarkOf(int) Mark                         { return 0 }
+func (Portable) Adopted(Mark) []Process                  { return nil }
 
 func (Portable) Each(run Runner, f func(Process)) {
 	path, err := exec.LookPath("ps")

@@ -175,7 +175,7 @@ func (r *reaper) discard(f *os.File) {
 			Sys:   &syscall.SysProcAttr{Setsid: true},
 		},
 	}
-	if g, err := r.start(cat); err == nil {
+	if g, err := r.start(cat, 0); err == nil {
 		r.forget(g)
 	}
 }

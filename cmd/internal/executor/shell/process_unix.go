@@ -21,7 +21,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
-	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
 	"github.com/orrery-scheduler/orrery/internal/execution"
 )
@@ -113,10 +112,12 @@ func starter(starts <-chan *startRequest, prepare func()) {
 	}
 }
 
-// start starts the first process of a group. The group is tracked until forget.
-func (r *reaper) start(p *program) (*group, error) {
+// start starts the first process of a group, with a mark unless that is 0. The group is tracked until forget.
+func (r *reaper) start(p *program, mark platform.Mark) (*group, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	unmark := r.system.MarkChildren(mark)
+	defer unmark()
 	starts, request := r.starts, &startRequest{program: p, done: make(chan error, 1)}
 	if p.Sys.Credential != nil {
 		starts = r.others
@@ -208,7 +209,7 @@ func (r *reaper) output(cmd *exec.Cmd) ([]byte, error) {
 	defer ours.Close()
 	g, err := r.start(&program{cmd.Path, cmd.Args, syscall.ProcAttr{
 		Env: os.Environ(), Files: []uintptr{r.null, theirs.Fd(), r.null}, Sys: &syscall.SysProcAttr{Setpgid: true},
-	}})
+	}}, 0)
 	theirs.Close()
 	if err != nil {
 		return nil, err
@@ -220,28 +221,7 @@ func (r *reaper) output(cmd *exec.Cmd) ([]byte, error) {
 // killTimeout is how long killed processes may take to disappear.
 const killTimeout = 10 * time.Second
 
-// killGroups kills the process groups that an earlier supervisor left, identified by its session,
-// as ids may be reused. It returns when they are gone, or after a timeout. The result lists the
-// processes that remain, including those of another user.
-func killGroups(r *reaper, groups []*supervisorpb.Group, session int) (left []platform.Process) {
-	recorded := map[int]bool{}
-	for _, g := range groups {
-		recorded[int(g.GetPgid())] = true
-	}
-	for deadline := time.Now().Add(killTimeout); len(recorded) > 0; time.Sleep(5 * time.Millisecond) {
-		left = nil
-		killed := false
-		r.each(func(m platform.Process) {
-			if recorded[m.PGID] && m.Session == session {
-				left = append(left, m)
-				if err := unix.Kill(m.PID, unix.SIGKILL); err == nil {
-					killed = true
-				}
-			}
-		})
-		if !killed || time.Now().After(deadline) {
-			break
-		}
-	}
-	return left
+// kill kills processes, and returns those that remain.
+func (r *reaper) kill(v platform.Victims) []platform.Process {
+	return v.Kill(r.system, r.output, killTimeout)
 }

@@ -4,8 +4,11 @@
 //
 // Processes that a command leaves running are killed with the attempt and listed in its output,
 // unless the job sets keep_children. Kept processes are independent: no timeout, lease or
-// supervisor kills them or waits for them. Without cgroups, which only Linux has, processes that
-// have left their process group cannot be killed; the output lists those too.
+// supervisor kills them or waits for them.
+//
+// Without a cgroup, Linux finds the processes that have left their process group by their [platform.Mark]. They are
+// killed if the attempt is killed. If the command ends by itself, they stay and are listed, because jobs that start a
+// daemon rely on that. Other systems cannot find such processes.
 package shell
 
 import (
@@ -22,6 +25,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -82,13 +86,13 @@ func (sh *Executor) Close() {
 	sh.cgroups.close()
 }
 
-// KillOrphans kills the process groups that the previous supervisor left in its session. It returns
+// KillOrphans kills the processes that the previous supervisor left, and the cgroups of groups. It returns
 // the names of the processes that survive.
-func (sh *Executor) KillOrphans(groups []*supervisorpb.Group, session int) (survivors []string) {
+func (sh *Executor) KillOrphans(groups []*supervisorpb.Group, orphans platform.Victims) (survivors []string) {
 	for _, g := range groups {
 		sh.cgroups.kill(orrery.Fence(g.GetFence()))
 	}
-	for _, p := range killGroups(sh.reaper, groups, session) {
+	for _, p := range sh.reaper.kill(orphans) {
 		survivors = append(survivors, p.String())
 	}
 	return survivors
@@ -185,13 +189,15 @@ func (sh *Executor) removeInput(u platform.User, c command) {
 // job is a running shell attempt.
 type job struct {
 	reaper     *reaper
-	fence      orrery.Fence
+	mark       platform.Mark // 0: the job is a processor
 	group      *group
 	cgroup     *cgroup // nil: none
 	keep       bool
 	killed     atomic.Bool            // by Kill
 	killReason atomic.Pointer[string] // why it was killed; nil: it was not, or on request
 	unkillable chan struct{}          // signals that killing it was not permitted
+
+	killRest func() []platform.Process // calls killMarked once; every caller waits for that
 }
 
 // Term sends TERM to all processes of the job. If the first one has already ended, it does
@@ -206,13 +212,28 @@ func (j *job) Term() bool {
 func (j *job) Kill() {
 	j.killed.Store(true)
 	alive, err := j.reaper.signal(j.group, unix.SIGKILL)
-	cgroupKilled := j.cgroup.kill()
-	if !cgroupKilled && alive && errors.Is(err, unix.EPERM) {
+	if cgroupKilled := j.cgroup.kill(); cgroupKilled {
+		return
+	}
+	go j.killRest() // it reads all of /proc, and Kill must not block
+	if alive && errors.Is(err, unix.EPERM) {
 		select {
 		case j.unkillable <- struct{}{}:
 		default:
 		}
 	}
+}
+
+// killMarked kills all descendants of a job that was told to stop, unless its cgroup can do that. It returns those that
+// remain. The descendants of a command that had already ended by itself are spared.
+func (j *job) killMarked() (left []platform.Process) {
+	if j.mark == 0 || !j.group.signalled.Load() {
+		return nil
+	}
+	if cgroupKilled := j.cgroup.kill(); cgroupKilled {
+		return nil
+	}
+	return j.reaper.kill(platform.Victims{Supervisor: unix.Getpgrp(), Marks: []platform.Mark{j.mark}})
 }
 
 func (sh *Executor) run(
@@ -249,8 +270,10 @@ func (sh *Executor) run(
 	if err := out.Begin(); err != nil {
 		return nil, err
 	}
-	j := &job{reaper: sh.reaper, fence: fence, keep: c.keep, unkillable: make(chan struct{}, 1)}
+	j := &job{reaper: sh.reaper, keep: c.keep, unkillable: make(chan struct{}, 1)}
+	j.killRest = sync.OnceValue(j.killMarked)
 	if !c.detached {
+		j.mark = platform.NewMark(string(sh.Sockets), fence)
 		j.cgroup = sh.cgroups.create(fence, c.memLimit, c.keep)
 	}
 	err = sh.start(j, cmd)
@@ -311,13 +334,13 @@ func (sh *Executor) start(j *job, cmd *program) (err error) {
 		inCgroup := *cmd
 		inCgroup.Sys = new(*cmd.Sys)
 		sh.System.StartInCgroup(inCgroup.Sys, dir)
-		j.group, err = sh.reaper.start(&inCgroup)
+		j.group, err = sh.reaper.start(&inCgroup, j.mark)
 		unix.Close(dir)
 		if err == nil {
 			return nil
 		}
 	}
-	j.group, err = sh.reaper.start(cmd)
+	j.group, err = sh.reaper.start(cmd, j.mark)
 	if err != nil || j.cgroup == nil {
 		return err
 	}
@@ -392,6 +415,7 @@ func (j *job) cleanUp() (r leftovers) {
 	case nothingLeft: // as after most commands
 	case j.group.signalled.Load(), j.killed.Load():
 		j.Kill()
+		r.alive = j.killRest()
 	case j.keep:
 		r.alive = j.others()
 	default:
@@ -422,10 +446,13 @@ func (j *job) others() (all []platform.Process) {
 }
 
 // strays finds processes that have left the job's process group when there is no cgroup, by the
-// attempt's fence in their environment. Those in known are skipped.
+// attempt's mark. Those in known are skipped.
 func (j *job) strays(known []platform.Process) []platform.Process {
+	if j.mark == 0 {
+		return nil
+	}
 	return slices.DeleteFunc(
-		j.reaper.system.Adopted(fmt.Sprintf("%s=%d", task.FenceVariable, j.fence)),
+		j.reaper.system.Adopted(j.mark),
 		func(m platform.Process) bool {
 			return slices.ContainsFunc(known, func(k platform.Process) bool { return k.PID == m.PID })
 		},

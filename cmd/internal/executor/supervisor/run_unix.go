@@ -11,10 +11,8 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -137,7 +135,7 @@ func takeOver(ctx context.Context, o Options, folder *os.File, log *slog.Logger)
 	}
 	var survivors []string
 	if sameBoot(j.previous.GetMachine(), j.current.GetMachine()) {
-		survivors = sh.KillOrphans(j.groups, int(j.previous.GetSession()))
+		survivors = sh.KillOrphans(j.groups, j.victims(int(j.previous.GetSession()), j.groups))
 	}
 	shell.Sockets(j.previous.GetSockets()).Remove()
 	var output *spool.Dir
@@ -425,8 +423,8 @@ func HasProcess(dir string) bool {
 // Kill kills the supervisor in dir, and with it its attempts. It does not wait.
 func Kill(dir string) error { return sendSignal(dir, unix.SIGKILL) }
 
-// KillWithJobs kills the supervisor in dir, whose process id is known, and the process groups of its attempts. Unlike
-// [Kill], it works on a frozen file system, where no next supervisor could start and kill those groups.
+// KillWithJobs kills the supervisor in dir, whose process id is known, and the processes of its attempts. Unlike
+// [Kill], it works on a frozen file system, where no next supervisor could start and kill those processes.
 func KillWithJobs(dir string, pid int) error {
 	if session, err := unix.Getsid(pid); pid <= 1 || err != nil || session != pid {
 		return nil // it has exited
@@ -438,12 +436,7 @@ func KillWithJobs(dir string, pid int) error {
 	if err != nil {
 		return nil // the next supervisor tries again
 	}
-	platform.Current().Each((*exec.Cmd).Output, func(p platform.Process) {
-		isItsGroup := func(g *supervisorpb.Group) bool { return int(g.GetPgid()) == p.PGID }
-		if p.Session == pid && slices.ContainsFunc(j.groups, isItsGroup) {
-			_ = unix.Kill(-p.PGID, unix.SIGKILL) // likewise
-		}
-	})
+	killFromAgent(j.victims(pid, j.groups))
 	return nil
 }
 

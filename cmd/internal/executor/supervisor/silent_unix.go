@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -42,10 +43,6 @@ func peekJournal(dir string) *journal {
 	return j
 }
 
-// hasResult reports whether the attempt has ended. The journal records a start in the same form as a result, but
-// without a finish time.
-func (r fenceRecords) hasResult() bool { return r.ended.GetEnded().GetEnded().GetFinishedNs() != 0 }
-
 // Recorded returns the attempts that have begun or ended according to the journal in dir, and the process id of their
 // supervisor. The caller can rely on this: an attempt that is missing from the result has not begun, and can begin only
 // while the supervisor has a valid permit from the agent (see permit.go).
@@ -71,7 +68,7 @@ func Recorded(dir string) (attempts map[orrery.Fence]*supervisorpb.Held, pid int
 	return attempts, int(j.previous.GetSession())
 }
 
-// KillJobs sends SIGKILL to the process groups of the attempts that fences names. It finds the groups in the journal in
+// KillJobs sends SIGKILL to the processes of the attempts that fences names. It finds their groups in the journal in
 // dir, and kills nothing unless that journal belongs to the supervisor with the process id pid.
 //
 // killed lists the attempts that it has killed. exited lists those whose command had already exited, so that only the
@@ -84,7 +81,7 @@ func KillJobs(dir string, pid int, fences []orrery.Fence) (killed, exited []orre
 	byLeader := map[int]orrery.Fence{}
 	for _, fence := range fences {
 		r := j.records[fence]
-		if r.group != nil && !r.hasResult() { // a group after the result is that of a processor
+		if r.group != nil && !r.isProcessor {
 			byLeader[int(r.group.GetGroup().GetPgid())] = fence
 		}
 	}
@@ -98,5 +95,29 @@ func KillJobs(dir string, pid int, fences []orrery.Fence) (killed, exited []orre
 			killed = append(killed, fence)
 		}
 	})
+	var groups []*supervisorpb.Group
+	for _, fence := range killed {
+		groups = append(groups, j.records[fence].group.GetGroup())
+	}
+	killFromAgent(j.victims(pid, groups))
 	return killed, slices.Collect(maps.Values(byLeader))
+}
+
+// agentPatience is how long the agent looks for killed processes that remain. It is short, because processes on a frozen
+// file system never end, and the agent has leases to watch.
+const agentPatience = 100 * time.Millisecond
+
+func killFromAgent(v platform.Victims) { v.Kill(platform.Current(), (*exec.Cmd).Output, agentPatience) }
+
+// victims selects the processes of some of the journal's groups, including those that have left their group. pid is the
+// supervisor that wrote the journal. What an ended attempt has left running is spared, even if its processor is killed.
+func (j *journal) victims(pid int, groups []*supervisorpb.Group) platform.Victims {
+	v := platform.Victims{Supervisor: pid}
+	for _, g := range groups {
+		v.Groups = append(v.Groups, int(g.GetPgid()))
+		if fence := orrery.Fence(g.GetFence()); !j.records[fence].isProcessor {
+			v.Marks = append(v.Marks, platform.NewMark(j.previous.GetSockets(), fence))
+		}
+	}
+	return v
 }

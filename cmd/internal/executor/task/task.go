@@ -188,7 +188,7 @@ func Environment(run *orrerypb.RunAttempt) []orrery.Pair {
 		{Name: "ORRERY_DUE", Value: i.due},
 		{Name: "ORRERY_DATE", Value: i.date},
 		{Name: "ORRERY_ATTEMPT", Value: i.attempt},
-		{Name: FenceVariable, Value: i.fence},
+		{Name: "ORRERY_FENCE", Value: i.fence},
 		{Name: "ORRERY_CAUSE", Value: i.cause},
 	}
 	if run.GetTotal() > 0 || IsTest(orrery.Fence(run.GetAttempt().GetFence())) { // an older leader does not say
@@ -213,9 +213,6 @@ func Environment(run *orrerypb.RunAttempt) []orrery.Pair {
 	}
 	return env
 }
-
-// FenceVariable lets the supervisor recognize processes that have left their group.
-const FenceVariable = "ORRERY_FENCE"
 
 func parentEnvironment(prefix string, p *orrerypb.Parent) []orrery.Pair {
 	output := string(spool.WrittenByAll(p.GetOutput(), orrery.Outcome(p.GetOutcome()) == orrery.OutcomeSucceeded))

@@ -1,0 +1,95 @@
+package executor_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+)
+
+// startStray starts an attempt whose command starts a daemon, and then runs the line rest. The daemon has a session of
+// its own, no parent in the job, and no environment. startStray returns the daemon's process id.
+func (m *member) startStray(fence uint64, rest string, change ...func(*actors.StartProcess)) int {
+	m.t.Helper()
+	pids := filepath.Join(m.t.TempDir(), "pid")
+	p := startOf(fence, fmt.Sprintf(
+		`(env -i PATH="$PATH" setsid sh -c 'echo $$ >%s; exec sleep 1000' >/dev/null 2>&1 &)
+		until [ -s %[1]s ]; do sleep 0.01; done; %s`, pids, rest))
+	p.Grace = 100 * time.Millisecond
+	for _, f := range change {
+		f(&p)
+	}
+	m.Start(p)
+	pid := readPID(m.t, pids)
+	daemon, _ := os.FindProcess(pid) // it refers to that process, even if the id is reused
+	m.t.Cleanup(func() { _ = daemon.Kill() })
+	return pid
+}
+
+// A kill reaches the daemons of its attempt before the end is reported, and no others.
+func TestStraysAreKilledWithoutCgroups(t *testing.T) {
+	t.Parallel()
+	m := newMember(t)
+	withoutCgroups(t, m)
+	keep := func(p *actors.StartProcess) { p.Run.ExecutorConfig["keep_children"] = "true" }
+	spared := map[string]int{
+		"a success":        m.startStray(1, "true"),
+		"a kept success":   m.startStray(2, "true", keep),
+		"another test run": m.startStray(task.FirstTest+1, "sleep 1000"),
+	}
+	m.wait(1)
+	m.wait(2)
+	for fence, rest := range map[orrery.Fence]string{3: "sleep 1000", 4: "trap '' TERM; sleep 1000"} {
+		pid := m.startStray(uint64(fence), rest, keep)
+		m.End(fence, orrery.ReasonUser)
+		if r := m.wait(fence); r.Reason != orrery.ReasonUser || runs(pid) {
+			t.Errorf("the daemon of %d runs: %t, after %q", fence, runs(pid), r.Output)
+		}
+	}
+	ofTestRun := m.startStray(task.FirstTest, "sleep 1000") // all test runs have the same $ORRERY_FENCE
+	m.End(task.FirstTest, orrery.ReasonUser)
+	waitGone(t, ofTestRun)
+	for of, pid := range spared {
+		if !runs(pid) {
+			t.Errorf("the daemon of %s was killed", of)
+		}
+	}
+}
+
+func TestTheNextSupervisorKillsStrays(t *testing.T) {
+	t.Parallel()
+	m := newMember(t)
+	withoutCgroups(t, m)
+	lost := m.startStray(1, "sleep 1000")
+	m.waitStarted(1)
+	spared := m.startStray(2, "true")
+	m.wait(2)
+	m.killSupervisor()
+	m.wait(1)
+	if runs(lost) || !runs(spared) {
+		t.Errorf("the daemon of the lost attempt runs: %t; that of the success: %t", runs(lost), runs(spared))
+	}
+}
+
+func TestTheAgentKillsStraysOfASilentSupervisor_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	m := newMember(t)
+	cancelled, spared := m.startStray(1, "sleep 1000"), m.startStray(2, "sleep 1000")
+	m.waitStarted(1)
+	m.run(startOf(3, "true")) // the journal now has the earlier groups
+	pause(t, supervisorPID(m.dir))
+	m.End(1, orrery.ReasonUser)
+	waitGone(t, cancelled)
+	_ = syscall.Kill(supervisorPID(m.dir), syscall.SIGCONT)
+	if r := m.wait(1); r.Reason != orrery.ReasonUser || !runs(spared) {
+		t.Errorf("%q; the daemon of the other attempt runs: %t", r.Output, runs(spared))
+	}
+}
