@@ -3,6 +3,8 @@ package executor_test
 import (
 	"net"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -45,28 +47,48 @@ func TestEngineDown(t *testing.T) {
 
 func TestAContainerIsRemovedWhenItsEngineReturns(t *testing.T) {
 	t.Parallel()
-	socket := t.TempDir() + "/engine"
-	m := boot(t, t.TempDir(), "r1", func(c *executor.Config) { c.Options.Docker = socket })
-	listener, err := net.Listen("unix", socket)
-	if err != nil {
-		t.Fatal(err)
+	for name, meanwhile := range map[string]func(m *member, restart func() *member){
+		"to the same supervisor": func(*member, func() *member) {},
+		"to the next supervisor": func(m *member, restart func() *member) {
+			m.Close()
+			stopSupervisor(m.t, m.dir)
+			restart()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir, socket := t.TempDir(), t.TempDir()+"/engine"
+			restart := func() *member {
+				return boot(t, dir, "r1", func(c *executor.Config) { c.Options.Docker = socket })
+			}
+			m := restart()
+			listener, err := net.Listen("unix", socket)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer listener.Close()
+			var isDown, wasRemoved atomic.Bool
+			go http.Serve(listener, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				switch {
+				case isDown.Load():
+					panic(http.ErrAbortHandler)
+				case strings.HasSuffix(r.URL.Path, "/create"):
+					isDown.Store(true)
+				case r.Method == http.MethodDelete && r.URL.Path == "/containers/orrery-"+idOf(1).String():
+					wasRemoved.Store(true)
+				}
+			}))
+			if r := m.run(order(1, "docker", map[string]string{"image": "any"})); r.Reason != orrery.ReasonStartFailed {
+				t.Fatalf("%q: %s", r.Reason, r.Output)
+			}
+			m.Forget(1)
+			meanwhile(m, restart)
+			isDown.Store(false)
+			eventually(t, "the removal", wasRemoved.Load)
+			eventually(t, "the deletion of its note", func() bool {
+				notes, _ := os.ReadDir(filepath.Join(dir, "supervisor", "containers"))
+				return len(notes) == 0
+			})
+		})
 	}
-	defer listener.Close()
-	var isDown, wasRemoved atomic.Bool
-	go http.Serve(listener, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch {
-		case isDown.Load():
-			panic(http.ErrAbortHandler)
-		case strings.HasSuffix(r.URL.Path, "/create"):
-			isDown.Store(true)
-		case r.Method == http.MethodDelete:
-			wasRemoved.Store(true)
-		}
-	}))
-	if r := m.run(order(1, "docker", map[string]string{"image": "any"})); r.Reason != orrery.ReasonStartFailed {
-		t.Fatalf("%q: %s", r.Reason, r.Output)
-	}
-	m.Forget(1)
-	isDown.Store(false)
-	eventually(t, "the removal", wasRemoved.Load)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/internal/health"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
@@ -19,10 +20,11 @@ import (
 type container struct {
 	engine
 	*task.Stopping
-	name  string
-	path  string // in the API
-	grace time.Duration
-	out   *task.Output
+	access access
+	name   string
+	path   string // in the API
+	grace  time.Duration
+	out    *task.Output
 
 	resultsLimit int // in bytes
 
@@ -30,15 +32,25 @@ type container struct {
 	absent   bool // this attempt has certainly created no container: the name may be another attempt's
 }
 
-func newContainer(e engine, name string, run *orrerypb.RunAttempt) *container {
+// newContainer returns the container with a name. run may be nil if the container is only to be removed.
+func newContainer(a access, name string, run *orrerypb.RunAttempt) (*container, error) {
+	socket, err := Socket(a.Docker)
+	if err != nil {
+		return nil, err
+	}
+	user, err := platform.UserFor("", a.RunAs)
+	if err != nil {
+		return nil, err
+	}
 	return &container{
-		engine:       e,
+		engine:       newEngine(socket, user),
+		access:       a,
 		Stopping:     task.NewStopping(),
 		name:         name,
 		path:         "/containers/" + name,
 		grace:        time.Duration(run.GetKillGraceNs()),
 		resultsLimit: task.ResultsLimit(run),
-	}
+	}, nil
 }
 
 // starter returns a [task.Plan.Start] that runs the attempt in the background, so that a pull
@@ -244,22 +256,6 @@ func (c *container) send(ctx, trigger context.Context, action string) {
 
 // removeTimeout bounds the removal, which delays the report of the attempt's end.
 const removeTimeout = 30 * time.Second
-
-// cleanUp implements [task.Plan.CleanUp]. If the engine is away, the removal is repeated in the background until the
-// engine answers, so that the attempt's end is still reported.
-func (c *container) cleanUp() error {
-	isAway := func(err error) bool { return err != nil && statusOf(err) == 0 }
-	err := c.remove()
-	if !isAway(err) {
-		return err
-	}
-	go func() {
-		for isAway(c.remove()) {
-			time.Sleep(retryInterval)
-		}
-	}()
-	return fmt.Errorf("%w; trying again until the engine answers", err)
-}
 
 // remove removes the container and its anonymous volumes.
 func (c *container) remove() error {

@@ -14,13 +14,15 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"path"
 	"strings"
+	"sync"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/diskqueue"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
@@ -55,8 +57,17 @@ type job struct {
 	items       task.Items
 }
 
+// Executor is the docker executor of one supervisor.
+type Executor struct {
+	Notes string // the member's folder for notes of containers that still have to be removed; it need not exist
+	Log   *slog.Logger
+
+	disk     diskqueue.Queue // all access to Notes
+	removing sync.Map        // the names of the containers whose removal is being repeated
+}
+
 // Plan is the [task.Planner] of docker attempts.
-func Plan(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, error) {
+func (x *Executor) Plan(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, error) {
 	c, err := containerOf(run, s)
 	if err != nil {
 		return task.Plan{}, err
@@ -69,30 +80,24 @@ func Plan(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, error)
 	j.Labels = map[string]string{"orrery.job": run.GetJob(), "orrery.member": s.GetMember()}
 	return task.Plan{
 		Timeout: o.Duration("timeout"),
-		CleanUp: c.cleanUp,
+		CleanUp: func() error { return x.cleanUp(c) },
 		Start:   c.starter(func() task.Exit { return c.run(j) }),
 	}, nil
 }
 
 // Resume is the [task.Planner] of attempts that an earlier supervisor has started.
-func Resume(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, error) {
+func (x *Executor) Resume(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, error) {
 	c, err := containerOf(run, s)
 	if err != nil {
 		return task.Plan{}, err
 	}
-	return task.Plan{CleanUp: c.cleanUp, Start: c.starter(c.takeOver)}, nil
+	cleanUp := func() error { return x.cleanUpResumed(c) }
+	return task.Plan{CleanUp: cleanUp, Start: c.starter(c.takeOver)}, nil
 }
 
 func containerOf(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (*container, error) {
-	socket, err := Socket(s.GetDocker())
-	if err != nil {
-		return nil, err
-	}
-	user, err := platform.UserFor("", s.GetRunAs())
-	if err != nil {
-		return nil, err
-	}
-	return newContainer(newEngine(socket, user), "orrery-"+task.IdentityOf(run).Key(orrery.KeyOfAttempt), run), nil
+	name := "orrery-" + task.IdentityOf(run).Key(orrery.KeyOfAttempt)
+	return newContainer(access{Docker: s.GetDocker(), RunAs: s.GetRunAs()}, name, run)
 }
 
 func parseJob(run *orrerypb.RunAttempt, o *orrery.OptionValues) (job, error) {

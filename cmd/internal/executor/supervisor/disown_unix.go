@@ -3,6 +3,7 @@
 package supervisor
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -18,6 +19,9 @@ func Disown(dataDir, member string) (bool, error) {
 	dirs := Dirs(dataDir)
 	if slices.ContainsFunc(dirs, IsRunning) {
 		return false, nil
+	}
+	if err := os.RemoveAll(containersDir(dataDir)); err != nil {
+		return false, err
 	}
 	for _, dir := range dirs {
 		if err := disownJournal(filepath.Join(dir, journalFile), member); err != nil {

@@ -46,6 +46,9 @@ type Options struct {
 	ProcessorTimeout time.Duration   // 0 is 30 seconds
 }
 
+// containersDir returns the folder in which all supervisors of a member note the containers that they could not remove.
+func containersDir(dataDir string) string { return filepath.Join(Dir(dataDir, 1), "containers") }
+
 // defaultIdle is how long an unused supervisor waits for another agent: longer than an upgrade
 // takes.
 const defaultIdle = 10 * time.Minute
@@ -86,7 +89,8 @@ func Run(ctx context.Context, o Options) error {
 	defer folder.Close()
 	reaping, stop := context.WithCancel(context.WithoutCancel(ctx)) // until the last job has ended
 	defer stop()
-	s, sh, err := takeOver(reaping, o, folder, log)
+	containers := &docker.Executor{Notes: containersDir(o.Dir), Log: log}
+	s, sh, err := takeOver(reaping, o, folder, containers, log)
 	if err != nil {
 		return fmt.Errorf("supervise: %w", err)
 	}
@@ -97,14 +101,16 @@ func Run(ctx context.Context, o Options) error {
 		return fmt.Errorf("supervise: %w", err)
 	}
 	log.Info("supervisor started", "pid", os.Getpid(), "release", o.Release, "found", len(s.processes))
-	s.run(ctx, e)
+	s.run(ctx, e, containers)
 	log.Info("supervisor stopped", "pid", os.Getpid())
 	return nil
 }
 
 // takeOver returns a supervisor that succeeds the previous one in its directory. It first kills the
 // processes that the previous one left, as far as it may.
-func takeOver(ctx context.Context, o Options, folder *os.File, log *slog.Logger) (*Supervisor, *shell.Executor, error) {
+func takeOver(
+	ctx context.Context, o Options, folder *os.File, containers *docker.Executor, log *slog.Logger,
+) (*Supervisor, *shell.Executor, error) {
 	session, err := unix.Getsid(0)
 	if err != nil {
 		return nil, nil, err
@@ -153,7 +159,7 @@ func takeOver(ctx context.Context, o Options, folder *os.File, log *slog.Logger)
 	}
 	executors := call.Executors()
 	executors[orrery.ExecutorShell] = sh.Plan
-	executors[orrery.ExecutorDocker] = docker.Plan
+	executors[orrery.ExecutorDocker] = containers.Plan
 	pods := new(pod.Executor)
 	executors[orrery.ExecutorKubernetes] = pods.Plan
 	s = newSupervisor(o.Release, log, executors, j, output, cmp.Or(o.Idle, defaultIdle))
@@ -170,7 +176,7 @@ func takeOver(ctx context.Context, o Options, folder *os.File, log *slog.Logger)
 		if run.GetExecutor() == orrery.ExecutorKubernetes {
 			return pods.Resume(run, settings)
 		}
-		return docker.Resume(run, settings)
+		return containers.Resume(run, settings)
 	}
 	s.resume(resume, !sameBoot(kernel, j.previous.GetMachine()))
 	return s, sh, nil
@@ -204,7 +210,7 @@ func sameBoot(before, now string) bool {
 const sweepInterval = 10 * time.Minute
 
 // run serves agents until the supervisor is done.
-func (s *Supervisor) run(ctx context.Context, e *endpoint) {
+func (s *Supervisor) run(ctx context.Context, e *endpoint, containers *docker.Executor) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, unix.SIGTERM)
 	// These signals are for the agent. They are handled, not ignored, because jobs would
@@ -217,6 +223,7 @@ func (s *Supervisor) run(ctx context.Context, e *endpoint) {
 		sessions.Go(func() { s.accept(listener, &sessions) })
 	}
 	accept()
+	containers.RemoveNoted()
 	sweep := time.NewTicker(sweepInterval)
 	defer sweep.Stop()
 	check := time.NewTicker(s.idle / 60)
@@ -234,6 +241,7 @@ func (s *Supervisor) run(ctx context.Context, e *endpoint) {
 		case <-sweep.C:
 			go s.spool.Sweep()
 		case <-check.C:
+			containers.RemoveNoted()
 			opened, err := e.restore(s.journal)
 			if opened {
 				accept()
