@@ -32,6 +32,7 @@ import (
 //
 // If a clean-up deletes the folder before anything was written, the guard creates it again, so that the command can
 // still write its results. Once they exist, the guard watches them, because a later write would hide their loss.
+// Linux also reports a deletion that a write has hidden between two looks.
 type resultsGuard struct {
 	sh      *Executor
 	user    platform.User
@@ -45,12 +46,19 @@ type resultsGuard struct {
 
 	wasWritten bool // the watch has seen the results file
 	wasDeleted bool // and has then seen that a clean-up had deleted it
+	inDoubt    bool // the previous look has learned that the results were deleted
 }
 
 // heldFolder is the open folder of a results file.
 type heldFolder struct {
 	*os.File
-	opened fs.FileInfo
+	opened  fs.FileInfo
+	results *deletionWatch
+}
+
+func (f *heldFolder) close() {
+	f.results.close()
+	_ = f.Close()
 }
 
 // wasUsed reports whether a file has been created in the folder since it was opened.
@@ -137,7 +145,7 @@ func (g *resultsGuard) openFolder() (held *heldFolder) {
 		if err != nil {
 			return errors.Join(err, folder.Close())
 		}
-		held = &heldFolder{folder, info}
+		held = &heldFolder{folder, info, g.sh.deletions.watch(string(g.results))}
 		return nil
 	})
 	return held
@@ -160,11 +168,22 @@ func (g *resultsGuard) look() {
 	switch {
 	case !g.folder.wasUsed():
 		g.keepFolder()
+	case g.learnsOfCleanUp():
+		g.wasDeleted = true
 	case !g.wasWritten: // the command may have begun with a draft beside the results
 		g.wasWritten = g.stat(string(g.results)) != nil
 	case g.showsCleanUp():
 		g.wasDeleted = true
 	}
+}
+
+// learnsOfCleanUp reports whether the results have just been deleted, and the marker is missing too. A clean-up may
+// reach the marker a moment after the results, so a deletion counts for two calls.
+func (g *resultsGuard) learnsOfCleanUp() bool {
+	deleted := g.folder.results.take()
+	isRecent := deleted || g.inDoubt
+	g.inDoubt = deleted
+	return isRecent && g.stat(g.markerPath()) == nil
 }
 
 // keepFolder replaces the folder for the results if it was deleted unused.
@@ -176,7 +195,7 @@ func (g *resultsGuard) keepFolder() {
 		return
 	}
 	if next := g.openFolder(); next != nil {
-		_ = g.folder.Close()
+		g.folder.close()
 		g.folder = next
 	}
 }
@@ -195,7 +214,7 @@ func (g *resultsGuard) end() {
 	}
 	if g.stop != nil {
 		g.stop()
-		_ = g.folder.Close()
+		g.folder.close()
 	}
 	_ = g.sh.tmp.Do(func() error {
 		return g.user.Do(func() error {
@@ -232,7 +251,8 @@ func (g *resultsGuard) wereRemoved(out *task.Output) bool {
 	case g.wasDeleted, current == nil, !os.SameFile(g.folder.opened, current):
 		return true
 	}
-	return g.showsCleanUp()
+	wasHidden := g.learnsOfCleanUp()
+	return wasHidden || g.showsCleanUp()
 }
 
 // showsCleanUp reports whether both the results and the marker are missing.

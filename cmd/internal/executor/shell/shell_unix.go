@@ -52,6 +52,8 @@ type Executor struct {
 	cgroups *cgroups // nil: not available
 	results resultFolders
 	tmp     diskqueue.Queue // all changes to the temporary directory
+
+	deletions deletions // of results
 }
 
 // Config configures an [Executor].
