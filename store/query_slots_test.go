@@ -31,3 +31,22 @@ func TestTheHoldersOfSlotsAreNamedToThoseWhoMaySeeThem(t *testing.T) {
 		}
 	}
 }
+
+func TestTheHostThatHoldsMostSlotsIsNamedToThoseWhoMaySeeIt(t *testing.T) {
+	s := twoTeams(t)
+	calls := func(j *orrerypb.Job) {
+		j.Executor = "http"
+		j.ExecutorConfig = map[string]string{"url": `https://{{param "host"}}/`}
+	}
+	begins(t, s.putAs(Version, "put ping scope=busy params=host:api uses=slots:2", calls), "done")
+	for _, line := range []string{"run quiet", "assign 1 on=m1", "run ping", "assign 2 on=m1"} {
+		begins(t, s.run(line), "done")
+	}
+	ask := &orrerypb.Request_ResourceUse{ResourceUse: &orrerypb.ResourceUseRequest{SlotsOf: []string{"m1"}}}
+	for author, want := range map[*orrerypb.Author]string{nil: "calls to api 2", s.writer("cd", "quiet"): "slots 3"} {
+		first := s.state.Answer(&orrerypb.Request{Author: author, Body: ask}).Resources[0]
+		if got := fmt.Sprint(first.Name, " ", first.Used); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

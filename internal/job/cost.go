@@ -2,6 +2,7 @@ package job
 
 import (
 	"math"
+	"strings"
 
 	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/placement"
@@ -36,7 +37,29 @@ func Cost(j *Job) int {
 // TakesSlot reports whether an attempt of a job is a process on its member, and not a call or a pod.
 func TakesSlot(j *Job) bool { return CostOf(j.Executor, RunsPods(j)) == ProcessCost }
 
-// HolderOf returns whom the attempts of a job are charged to.
-func HolderOf(j *Job) placement.Holder {
-	return placement.Holder{Job: j.Name, Host: option.CalledHost(j.Executor, j.ExecutorConfig)}
+// HolderOf returns whom the attempts of an execution of a job are charged to. values returns the values that all
+// attempts of the execution share, and is called only if a parameter chooses the host.
+//
+// A secret stands for its host, since all jobs get the same value for its name. But jobs do not share parameters. So a
+// host counts as the job's own if a parameter hides it, because its value is secret or differs from item to item.
+func HolderOf(j *Job, values func() (Values, error)) placement.Holder {
+	host := option.CalledHost(j.Executor, j.ExecutorConfig)
+	if !option.MentionsParam(host) {
+		return placement.Holder{Job: j.Name, Host: host}
+	}
+	known, _ := values() // after an error, the attempts fail without a call
+	var replacements []string
+	for _, v := range known {
+		if !v.Secret {
+			replacements = append(replacements, `{{param "`+v.Name+`"}}`, v.Text)
+		}
+	}
+	host = option.HostIn(strings.NewReplacer(replacements...).Replace(host))
+	if option.MentionsParam(host) {
+		host += " of " + j.Name
+	}
+	return placement.Holder{Job: j.Name, Host: host}
 }
+
+// defaults returns the values of an execution that gets none from elsewhere, as for a due time.
+func (ps Params) defaults() (Values, error) { return ps.Resolve(Given{}, Given{}, nil) }

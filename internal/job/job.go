@@ -296,7 +296,7 @@ func (j Job) Placement(cfg ClusterConfig) placement.Placement {
 		Params:   j.TakesParams(),
 		Items:    !j.Each.IsZero(),
 		Job:      j.Name,
-		Host:     option.CalledHost(j.Executor, j.ExecutorConfig),
+		Host:     HolderOf(&j, j.Params.defaults).Host,
 		Scope:    j.Scope(),
 	}
 	placedAsInDkron := (cfg.DkronPlacement && j.Compat != schedule.CompatNone) || j.asDkron(cfg)

@@ -9,6 +9,8 @@ func TestCalledHost(t *testing.T) {
 		{ExecutorGRPC, "url", "billing:443/shop.Billing/Run", "billing:443"},
 		{ExecutorNATS, "url", "nats://a:4222,nats://b:4222", "a:4222"},
 		{ExecutorKafka, "brokerAddress", "a:9092,b:9092", "a:9092"},
+		{ExecutorHTTP, "url", `https://{{secret "API"}}/v1`, `{{secret "API"}}`},
+		{ExecutorHTTP, "url", "secret://API", `{{secret "API"}}`},
 		{ExecutorShell, "url", "http://example.com", ""},
 	} {
 		if got := CalledHost(c.executor, map[string]string{c.option: c.address}); got != c.want {

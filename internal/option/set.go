@@ -63,20 +63,32 @@ func IsCall(executor string) bool {
 }
 
 // CalledHost returns the host and port that a job calls, as written in its options, or "" if its executor makes no
-// call. Of several servers it returns the first. A placeholder or a reference to a secret stands for the host that it
+// call. Of several servers it returns the first. A reference to a parameter or a secret stands for the host that it
 // hides. The result serves to tell hosts apart, and need not be a valid address.
 func CalledHost(executor string, options map[string]string) string {
 	if !IsCall(executor) {
 		return ""
 	}
-	address := cmp.Or(options["url"], options["brokerAddress"])
-	if _, rest, hasScheme := strings.Cut(address, "://"); hasScheme {
-		address = rest
+	return HostIn(cmp.Or(options["url"], options["brokerAddress"]))
+}
+
+// HostIn is [CalledHost] for an address.
+func HostIn(address string) string {
+	scheme, rest, hasScheme := strings.Cut(strings.TrimSpace(address), "://")
+	switch {
+	case !hasScheme:
+		rest = scheme
+	case scheme == "secret":
+		return `{{secret "` + rest + `"}}`
 	}
-	if end := strings.IndexAny(address, "/?#,"); end >= 0 {
-		address = address[:end]
+	if end := strings.IndexAny(rest, "/?#,"); end >= 0 {
+		rest = rest[:end]
 	}
-	return strings.ToLower(address[strings.LastIndexByte(address, '@')+1:])
+	host := rest[strings.LastIndexByte(rest, '@')+1:]
+	if strings.Contains(host, "{{") { // the case of a reference's name counts
+		return host
+	}
+	return strings.ToLower(host)
 }
 
 // OfProcessor returns the options of a processor. It does not know plugins.

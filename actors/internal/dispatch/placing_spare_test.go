@@ -7,6 +7,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // harnessWithHangingJob returns a member with two slots, which "job" holds while some more of its executions wait.
@@ -78,4 +79,39 @@ func TestAHostThatHangsKeepsNoCommandOut(t *testing.T) {
 		t.Fatalf("the host has got %d calls, want %d", n, capacity)
 	}
 	k.wantSlot(k.trigger(), 0, orrery.StateRunning, 1, "m1")
+}
+
+func TestTheValueOfAParameterDecidesWhichHostIsCalled(t *testing.T) {
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k.raiseToLatest()
+	k.defaultSlots = true
+	k.beat("m1")
+	n := 0
+	call := func(byDefault string, given map[string]string) orrery.ExecutionID {
+		n++
+		name := fmt.Sprint("call-", n)
+		k.put(orrery.Job{
+			Name:           name,
+			Executor:       orrery.ExecutorHTTP,
+			ExecutorConfig: map[string]string{"url": `http://{{param "host"}}/`},
+			Params:         orrery.Params{"host": {Default: &byDefault}},
+		})
+		manual := &orrerypb.Manual{Job: name, Values: &orrerypb.Values{Plain: given}}
+		a := k.apply(&orrerypb.Command{
+			Body: &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Manual{Manual: manual}}},
+		})
+		k.settle()
+		return orrery.ExecutionID(a.GetExecution())
+	}
+	const capacity = 2 * placement.SlotCost
+	for range capacity {
+		call("hangs", nil)
+	}
+	k.wantSlot(call("other", nil), 0, orrery.StateRunning, 1, "m1")
+	k.wantSlot(call("hangs", map[string]string{"host": "other"}), 0, orrery.StateRunning, 1, "m1")
+	call("hangs", nil)
+	call("other", map[string]string{"host": "hangs"})
+	if got := len(k.runs("m1")); got != capacity+2 {
+		t.Errorf("%d calls run, want %d", got, capacity+2)
+	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
@@ -16,6 +17,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
+	"github.com/orrery-scheduler/orrery/store/internal/values"
 )
 
 // MaxResourcesAsked is the most resources that one request may ask about, so that the lists of their holders and
@@ -57,7 +59,7 @@ func resourceUse(q txn.Query, req *orrerypb.ResourceUseRequest, r *orrerypb.Resp
 		r.Resources = append(r.Resources, use)
 	}
 	if len(req.SlotsOf) > 0 {
-		r.Resources = append(r.Resources, slotUse(q, req.SlotsOf))
+		r.Resources = append(r.Resources, slotUse(q, req.SlotsOf)...)
 	}
 	return nil
 }
@@ -108,13 +110,18 @@ func addTestHolders(q txn.Query, use *orrerypb.ResourceUse) {
 
 // slotUse lists the executions that occupy the slots, that is the capacity, of the given members, largest user first.
 // Amounts are rounded down to whole slots, so a single call counts as 0.
-func slotUse(q txn.Query, members []string) *orrerypb.ResourceUse {
+//
+// If the calls to one host occupy more than half, an entry for its [placement.CallsResource] comes first. Only calls
+// that the reader may see count for it.
+func slotUse(q txn.Query, members []string) (uses []*orrerypb.ResourceUse) {
 	asked := map[string]bool{}
 	for _, name := range members {
 		asked[name] = true
 	}
 	var holders []*orrerypb.ResourceUser
 	var total int64
+	byHost := map[string]int64{}
+	var largest string // the host whose calls hold most
 	q.KV.Scan(records.Assigned.Prefix, "", func(key, _ string) bool {
 		x := txn.LoadSlots(q.KV, load.Execution(q.KV, records.LastNumber(key)))
 		cost := heldCost(q, x, asked)
@@ -126,17 +133,31 @@ func slotUse(q txn.Query, members []string) *orrerypb.ResourceUse {
 		if q.Sees(x.Scope) {
 			user.Job = x.JobName
 			user.Execution = x.Id
+			host := calledHost(q, x)
+			byHost[host] += cost
+			if byHost[host] > byHost[largest] {
+				largest = host
+			}
 		}
 		holders = append(holders, user)
 		return true
 	})
 	slices.SortStableFunc(holders, func(a, b *orrerypb.ResourceUser) int { return cmp.Compare(b.Amount, a.Amount) })
-	return &orrerypb.ResourceUse{
+	if held := byHost[largest]; largest != "" && 2*held > total {
+		uses = append(uses, &orrerypb.ResourceUse{Name: placement.CallsResource(largest), Used: held / jobs.ProcessCost})
+	}
+	return append(uses, &orrerypb.ResourceUse{
 		Name:    orrery.ResourceSlots,
 		Used:    total / jobs.ProcessCost,
 		Holders: holders[:min(len(holders), catalog.JobsShown)],
 		Holding: uint64(len(holders)),
-	}
+	})
+}
+
+// calledHost returns the host that an execution calls, or "" if it makes no call.
+func calledHost(q txn.Query, x *orrerypb.ExecutionRecord) string {
+	job := &q.State.Definition(q.KV, x.Uid, x.JobVersion).Job
+	return jobs.HolderOf(job, func() (orrery.Values, error) { return values.Of(job, x) }).Host
 }
 
 // heldCost returns how much capacity the running attempts of an execution use on the given members; [jobs.ProcessCost]

@@ -119,13 +119,18 @@ func (t *Table) SetCost(a *Attempt, cost int) {
 	}
 	a.cost = m.Charge(cost)
 	if a.job != nil {
-		a.holder = jobs.HolderOf(a.job)
+		a.holder = HolderOf(a.job, a.execution)
 	}
 	m.Load += a.cost
 	m.Shares.Add(a.holder, a.cost)
 	if a.occupiesMember() {
 		t.on(m).occupy(a)
 	}
+}
+
+// HolderOf returns whom the attempts of an execution of job are charged to.
+func HolderOf(job *orrery.Job, x *orrerypb.ExecutionRecord) placement.Holder {
+	return jobs.HolderOf(job, func() (orrery.Values, error) { return store.ValuesOf(job, x) })
 }
 
 func (t *Table) on(m *members.Member) *workload { return t.byMember.Of(m) }

@@ -42,7 +42,7 @@ func (f *Affinity) choose(w *waiter, candidates []orrery.Candidate) []string {
 	}
 	single := orrery.Placement{
 		Job:         p.Job,
-		Host:        p.Host,
+		Host:        w.Work.holder.Host,
 		Executor:    p.Executor,
 		Needs:       p.Needs | w.Work.needs,
 		Params:      p.Params,

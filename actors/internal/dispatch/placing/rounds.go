@@ -115,6 +115,7 @@ func (r *Rounds) placeRun(je store.JobExecution, in *round) queue.Outcome {
 	x, job := je.Execution, &je.Definition.Job
 	p := r.lead.Placement(job)
 	p.Needs |= je.Needs
+	p.Host = attempts.HolderOf(job, x).Host
 	if r.attendance.mustWait(p) || (r.lead.Env.Knob(actor.KnobStarveAJob) && strings.HasPrefix(job.Name, "starved")) {
 		return queue.NoMembers
 	}
@@ -136,6 +137,7 @@ func (r *Rounds) placeRun(je store.JobExecution, in *round) queue.Outcome {
 func (r *Rounds) placementOf(w *waiter) orrery.Placement {
 	p := r.lead.PlacementWithSlots(w.Work.job())
 	p.Needs |= w.Work.needs
+	p.Host = w.Work.holder.Host
 	return p
 }
 
@@ -209,7 +211,7 @@ func (c cluster) Choose(w *waiter, candidates []orrery.Candidate) []string {
 
 func (c cluster) Start(w *waiter, chosen []string, candidates []orrery.Candidate) {
 	r := c.rounds
-	reserved := r.reservations.reserve(candidates, chosen, jobs.HolderOf(w.Work.job()), jobs.Cost(w.Work.job()))
+	reserved := r.reservations.reserve(candidates, chosen, w.Work.holder, jobs.Cost(w.Work.job()))
 	if w.Kind == queue.Run {
 		r.attendance.listAwayForJob(w.Work.job(), w.Work.home, reserved)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -22,8 +23,9 @@ type (
 // work is what this package has read from the state about a run or a slot that waits in the queue.
 type work struct {
 	def     *store.Definition
-	version uint64          // the version of the job that the execution runs
-	needs   orrery.Features // see [store.JobExecution]
+	version uint64           // the version of the job that the execution runs
+	needs   orrery.Features  // see [store.JobExecution]
+	holder  placement.Holder // whom the attempts are charged to
 	home    fileHome
 
 	overdue bool // the run's wait for a member has timed out, and its execution is being read to report that
@@ -77,6 +79,7 @@ func describeWaiter(w *waiter, je *store.JobExecution) {
 	w.Work.def = je.Definition
 	w.Work.version = x.GetJobVersion()
 	w.Work.needs = je.Needs
+	w.Work.holder = attempts.HolderOf(w.Work.job(), x)
 	w.Work.home = homeOf(x)
 	if w.State == queue.Unread {
 		w.State = queue.Waiting

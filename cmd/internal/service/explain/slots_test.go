@@ -1,9 +1,12 @@
 package explain
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -69,5 +72,28 @@ func TestWhyNamesWhatFillsTheSlots(t *testing.T) {
 		if got := c.aboutRoom(x, job); got != tt.want {
 			t.Errorf("%s:\n got %q\nwant %q", name, got, tt.want)
 		}
+	}
+}
+
+// oneHost is a state in which calls to one host fill all slots.
+type oneHost struct{ oneJob }
+
+func (oneHost) ResourceUse(*orrerypb.ResourceUseRequest) ([]*orrerypb.ResourceUse, error) {
+	pings := slices.Repeat([]*orrerypb.ResourceUser{{Job: "ping"}}, 100)
+	return []*orrerypb.ResourceUse{
+		{Name: placement.CallsResource("api:8443"), Used: 7},
+		{Name: orrery.ResourceSlots, Used: 8, Holders: pings, Holding: 256},
+	}, nil
+}
+
+func TestWhyAndStatusNameTheHostThatFillsTheSlots(t *testing.T) {
+	c := Cluster{State: oneHost{}, Members: []orrery.Candidate{{Member: "m1", Slots: 8}}}
+	job := orrery.Job{Executor: orrery.ExecutorShell}
+	x := &orrerypb.ExecutionRecord{Id: 2, Ready: true, State: uint32(orrery.StateQueued)}
+	if got := c.aboutRoom(x, job); !strings.HasSuffix(got, ". Calls to api:8443 hold 7 of them.") {
+		t.Errorf("why: %q", got)
+	}
+	if got := new(Fillers).Of(c, job); got != "calls to api:8443 hold 7 of the 8 slots of m1" {
+		t.Errorf("status: %q", got)
 	}
 }
