@@ -56,6 +56,7 @@ func Adapt(s *txn.State, as Raised) Restoration {
 	r.step(func(tx *txn.Tx) { done.Tokens, done.Workers = r.restoreAccess(tx) })
 	r.settleWork()
 	r.step(func(tx *txn.Tx) {
+		keepBoots(tx, r.witnesses)
 		supersedeRuns(tx, lastBackupID)
 		reportRenamedJobs(tx, r.witnesses, r.report)
 		reportReenabledJobs(tx, r.witnesses, r.report)
@@ -236,11 +237,6 @@ func (r *restorer) settleWork() {
 	r.step(func(tx *txn.Tx) {
 		life.ReviewAllHolds(tx)
 		settleNotifications(tx, r.witnesses, lastNotification)
-		if tx.Has(feature.Boot) { // keep the known boots of machines, or their @reboot jobs would run again
-			for _, boot := range r.witnesses.replaced.boots {
-				tx.KV.Put(boot.Key, boot.Value)
-			}
-		}
 	})
 }
 
@@ -265,12 +261,17 @@ func settleNotifications(tx *txn.Tx, w *witnesses, last uint64) {
 // keepTold replaces the backup's record of what receivers were told by that of the replaced state. The next status then
 // resolves or opens exactly the incidents that the restore has changed.
 func keepTold(tx *txn.Tx, w *witnesses) {
-	for _, told := range load.Records(tx.KV, records.Told.Prefix) {
-		tx.KV.Del(told.Key)
-	}
 	if tx.Has(feature.Incidents) {
-		for _, told := range w.replaced.told {
-			tx.KV.Put(told.Key, told.Value)
-		}
+		replaceSpace(tx, records.Told.Space, w.replaced.told)
+	}
+}
+
+// replaceSpace removes the backup's records from a key space, and stores others there.
+func replaceSpace(tx *txn.Tx, space *records.Space, others []load.Record) {
+	for _, record := range load.Records(tx.KV, space.Prefix) {
+		tx.KV.Del(record.Key)
+	}
+	for _, record := range others {
+		tx.KV.Put(record.Key, record.Value)
 	}
 }

@@ -20,9 +20,9 @@
 //
 // # What it writes
 //
-// The package owns the note of the latest restore in the state's metadata, and no key space. It writes into the spaces
-// of many other packages; package records declares for each space what a restore does to it. It copies whole execution
-// records from the witnesses and marks them as carried over, and it closes executions through package life.
+// The package owns the note of the latest restore in the state's metadata, and [records.InheritedBoots]. It writes into
+// the spaces of many other packages; package records declares for each space what a restore does to it. It copies whole
+// execution records from the witnesses and marks them as carried over, and it closes executions through package life.
 //
 // The package reads neither files nor the archive: the caller provides both states and the archive's evidence. Evidence
 // that comes after the restore arrives in the package's only command, [LearnCommand].

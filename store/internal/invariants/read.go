@@ -84,6 +84,11 @@ func (c *checker) readAll() {
 			})
 			c.must(b.Boot != "" && c.state.Has(feature.Boot),
 				"boot record of %q is empty, or exists in a state of version %d", b.Place.Member, c.state.Meta.Version)
+		case records.InheritedBoots.Space:
+			readRecord(c, key, value, new(orrerypb.Boot), func(b *orrerypb.Boot) string {
+				return records.InheritedBoots.Key(b.Boot)
+			})
+			c.must(c.state.Has(feature.RestoredWork), "%s exists in a state of version %d", key, c.state.Meta.Version)
 		case records.Secrets.Space:
 			s := readRecord(c, key, value, new(orrerypb.SecretRecord), func(s *orrerypb.SecretRecord) string {
 				return records.Secrets.Key(s.Name)

@@ -62,6 +62,12 @@ var (
 		Restore: unnamed(FromBoth, "the cluster's win, so no job runs twice for a boot"),
 	})}
 
+	// InheritedBoots has the boots that the cluster of a restored snapshot had handled, by their boot ids.
+	InheritedBoots = ByName{declare(Space{
+		Prefix: "inherited-boot/", Record: (*orrerypb.Boot)(nil),
+		Restore: unnamed(FromSnapshot, "no job runs twice for a boot, even if the member has a new name"),
+	})}
+
 	// Requests has the answers that retries get, by request id.
 	Requests = ByName{declare(Space{
 		Prefix: "request/", Record: (*orrerypb.RequestRecord)(nil), Bundled: true,

@@ -123,8 +123,21 @@ func recordBoot(tx *txn.Tx, b *orrerypb.Boot) *orrerypb.Answer {
 	if !tx.Knob("forget-starts") {
 		tx.KV.Put(key, records.Encode(&orrerypb.Boot{Place: &orrerypb.Place{Member: b.Place.Member}, Boot: b.Boot}))
 	}
+	if len(b.Jobs) == 0 || ranUnderAnotherName(tx, b) {
+		return apply.Changed()
+	}
 	for i, base := range b.Jobs {
 		life.RunOnBoot(tx, tx.Job(base.Uid), b.Place, tx.NthDateToStore(b.Dates, i))
 	}
+	if tx.Has(feature.RestoredWork) && tx.ArchiveOutbox().IsOn() {
+		tx.Meta.Archive.ChangedNs = tx.At // no row has the boot id, so only a snapshot can tell it to a rebuilt cluster
+	}
 	return apply.Changed()
+}
+
+// ranUnderAnotherName reports whether the cluster that this one was restored from has handled a boot, when the machine's
+// member had another name. Under the same name, [records.Boots] decides: a member that has left for good is new.
+func ranUnderAnotherName(tx *txn.Tx, b *orrerypb.Boot) bool {
+	inherited := records.Load[orrerypb.Boot](tx.KV, records.InheritedBoots.Key(b.Boot))
+	return inherited != nil && inherited.Place.Member != b.Place.Member
 }
