@@ -195,6 +195,7 @@ func (s *Scheduler) restoreJob(j *Job, saved Job, how Restore, exists bool) {
 	*j = saved
 	j.Recalled = true
 	j.restored = true
+	j.revived = how.Own && !exists
 	j.settled = former.settled
 	j.reported = 0 // the snapshot may be from before the report
 	j.ends = former.ends
@@ -295,7 +296,7 @@ func (s *Scheduler) carryOver(o Survivor) {
 // ResumeSchedule sets the first undecided due time that a job has after a restore; Never if it has none. It fails if
 // that is the wrong one. Without run-missed, it is the first that has not passed. With it, due times count from the
 // latest that is known to have run: the cluster knows those in its history, which has the runs from the position since
-// on, and the archive may know others.
+// on, and the archive may know others. Of a job that it has deleted, it knows the latest even without a history.
 func (s *Scheduler) ResumeSchedule(j *Job, next time.Duration, how Restore, since int) error {
 	first, last := j.next, j.next
 	for i, r := range s.Runs {
@@ -304,7 +305,7 @@ func (s *Scheduler) ResumeSchedule(j *Job, next time.Duration, how Restore, sinc
 		}
 		after := s.dueAfter(j, min(max(r.Due, r.Through), s.Now))
 		last = max(last, after)
-		if i >= since && r.Job == j && r.hadAttempt() && !s.MayBeForgotten(r) {
+		if i >= since && r.Job == j && r.hadAttempt() && (j.revived || !s.MayBeForgotten(r)) {
 			first = max(first, after)
 		}
 	}

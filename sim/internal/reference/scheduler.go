@@ -110,6 +110,7 @@ type Job struct {
 
 	KeptBookings bool // the latest restore has left its bookings as they were
 	restored     bool // it was in a snapshot that was restored
+	revived      bool // the cluster had deleted it before the latest restore
 
 	editors      []string // of all its versions
 	leastHistory int      // likewise

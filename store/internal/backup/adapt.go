@@ -52,6 +52,7 @@ func Adapt(s *txn.State, as Raised) Restoration {
 		r.noteWhatIsUnknown(tx, raisedID)
 		keepFormerScopes(tx, r.witnesses)
 		keepTold(tx, r.witnesses)
+		keepDeletedJobs(tx, r.witnesses)
 	})
 	r.step(func(tx *txn.Tx) { done.Tokens, done.Workers = r.restoreAccess(tx) })
 	r.settleWork()
@@ -263,6 +264,14 @@ func settleNotifications(tx *txn.Tx, w *witnesses, last uint64) {
 func keepTold(tx *txn.Tx, w *witnesses) {
 	if tx.Has(feature.Incidents) {
 		replaceSpace(tx, records.Told.Space, w.replaced.told)
+	}
+}
+
+// keepDeletedJobs keeps what the replaced state knows about the due times of deleted jobs, for the next restore.
+func keepDeletedJobs(tx *txn.Tx, w *witnesses) {
+	if w.ownBackup && tx.Has(feature.RestoredWork) {
+		newest := w.replaced.deleted[max(0, len(w.replaced.deleted)-txn.DeletedJobsKept):]
+		replaceSpace(tx, records.DeletedJobs.Space, newest)
 	}
 }
 

@@ -40,6 +40,7 @@ type Work struct {
 	closed     []string                 // the encoded records of the closed executions
 	open       []openRun                // the open executions, ordered by id
 	lastRun    map[string]int64         // the latest due time that has run, by job name
+	deleted    []load.Record            // a record of [records.DeletedJobs] for each deleted job that has run
 	chained    map[chainLink]bool       // which jobs have an execution in which chain
 	trees      map[uint64]*replacedTree // the unfinished chains, by the id of their root execution
 	bookedRuns map[bookingID]uint64     // the id of the last execution of each booking that has started
@@ -176,6 +177,25 @@ func (w *Work) noteFired(j *orrerypb.JobState, unstarted []int64) {
 	w.lastRun[j.Name] = max(w.lastRun[j.Name], ran.Last())
 }
 
+// noteDeleted notes what a deleted job has run whose state still exists. The restore drops that state.
+func (w *Work) noteDeleted(j *orrerypb.JobState) {
+	if last := w.lastRun[j.Name]; last > 0 {
+		key := records.DeletedJobs.Key(w.meta.LastAtNs, j.Uid)
+		w.deleted = append(w.deleted, load.Record{Key: key, Value: records.Number(uint64(last))})
+	}
+}
+
+// lastRunOfDeleted returns the latest due time that each deleted job has run, by uid. A job has several records if a
+// restore has brought it back, and it was deleted again.
+func (w Work) lastRunOfDeleted() map[uint64]int64 {
+	last := map[uint64]int64{}
+	for _, record := range w.deleted {
+		uid := records.LastNumber(record.Key)
+		last[uid] = max(last[uid], int64(records.ParseNumber(record.Value)))
+	}
+	return last
+}
+
 // openRunOf loads the records that belong to an open execution.
 func openRunOf(t *kv.Tx, x *orrerypb.ExecutionRecord) openRun {
 	run := openRun{ExecutionRecord: x, definition: load.Definition(t, x.Uid, x.JobVersion)}
@@ -199,6 +219,7 @@ func (w *Work) readJobs(s *txn.State, t *kv.Tx, unstarted map[uint64][]int64) {
 	w.jobs = map[uint64]*replacedJob{}
 	w.bookedRuns = map[bookingID]uint64{}
 	w.early = map[string]fired.Spans{}
+	w.deleted = load.Records(t, records.DeletedJobs.Prefix)
 	t.Scan(records.Jobs.Prefix, "", func(_, value string) bool {
 		j := new(orrerypb.JobState)
 		records.Decode(value, j)
@@ -207,10 +228,11 @@ func (w *Work) readJobs(s *txn.State, t *kv.Tx, unstarted map[uint64][]int64) {
 			disabled: j.Disabled, decided: j.LastDecidedNs, doubtUntil: j.DoubtUntilNs, undone: undoneWorkOf(t, j),
 		}
 		w.jobs[j.Uid] = job
+		w.noteFired(j, unstarted[j.Uid])
 		if j.Deleted {
+			w.noteDeleted(j)
 			return true
 		}
-		w.noteFired(j, unstarted[j.Uid])
 		job.timing = definitionIfNeeded(s, t, j)
 		for _, former := range j.FormerNames {
 			if _, taken := load.UID(t, former.Name); !taken {

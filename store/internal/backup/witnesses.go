@@ -31,12 +31,19 @@ type witnesses struct {
 	// sawAll is true if nothing can have run since the backup without the replaced state seeing it. This is more than
 	// ownBackup: a standby continues the history of the original cluster, but the original may have kept running jobs.
 	sawAll bool
+
+	// lastRunOfDeleted has the latest due time that each job has run which the replaced state has deleted, by uid. It is
+	// nil unless the backup is the cluster's own, since another cluster has given the same uids to other jobs.
+	lastRunOfDeleted map[uint64]int64
 }
 
 // newWitnesses collects what is known about the time since the backup s was taken.
 func newWitnesses(s *txn.State, as Raised) *witnesses {
 	w := &witnesses{replaced: as.Work, ownBackup: isOwnBackup(s, as)}
 	w.evidence = gatherEvidence(s, as, w.ownBackup)
+	if w.ownBackup {
+		w.lastRunOfDeleted = as.Work.lastRunOfDeleted()
+	}
 	if knowsClusterIDs(s, as) {
 		w.sawAll = isBackupOf(s, as.With.Cluster)
 	} else {
@@ -111,7 +118,7 @@ func OpenIDs(s *txn.State) (ids []uint64) {
 
 // lastDueRun returns the latest due time of a job that a witness has seen run, in Unix nanoseconds, or 0.
 func (w *witnesses) lastDueRun(j *orrerypb.JobState) int64 {
-	last := w.replaced.lastRun[j.Name]
+	last := max(w.replaced.lastRun[j.Name], w.lastRunOfDeleted[j.Uid])
 	if seen := restore.JobsIn(w.evidence)[j.Uid]; seen != nil {
 		last = max(last, seen.LastDue)
 	}

@@ -31,6 +31,9 @@ func (c *checker) readAll() {
 				return records.Jobs.Key(j.Uid)
 			})
 			c.jobs = append(c.jobs, record)
+		case records.DeletedJobs.Space:
+			c.must(records.ParseNumber(value) > 0 && c.state.Has(feature.RestoredWork),
+				"%s has no due time, or exists in a state of version %d", key, c.state.Meta.Version)
 		case records.Executions.Space:
 			x := readRecord(c, key, value, new(orrerypb.ExecutionRecord), func(x *orrerypb.ExecutionRecord) string {
 				return records.Executions.Key(x.Id)

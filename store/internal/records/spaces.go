@@ -170,6 +170,13 @@ var (
 		Restore: named(FromBoth, jobSubject),
 	})}
 
+	// DeletedJobs has the latest due time that each deleted job has fired, by when the job's state was dropped and by
+	// its uid. Only a restore that brings the job back needs it.
+	DeletedJobs = ByTime{declare(Space{
+		Prefix:  "deleted-job/",
+		Restore: unnamed(FromEither, "it only keeps a later restore from repeating due times"),
+	})}
+
 	// Definitions has the versions of each job: the current one, recent ones, and those of open executions.
 	Definitions = ByOwner{declare(Space{
 		Prefix: "def/", Record: (*orrerypb.JobRecord)(nil),

@@ -8,6 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/fired"
 	"github.com/orrery-scheduler/orrery/store/internal/index"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
@@ -135,11 +136,30 @@ func (tx *Tx) moveInIndex(space records.ByTime, id uint64, from, to int64) {
 	}
 }
 
+// DeletedJobsKept bounds [records.DeletedJobs] to about a megabyte.
+const DeletedJobsKept = 10_000
+
 // DropJobIfUnused removes the record of a deleted job that has no executions, pending chain decisions or bookings left.
 func (tx *Tx) DropJobIfUnused(j *Job) {
 	if j.Deleted && j.Open == 0 && j.Kept == 0 && j.Outbox == 0 && j.Bookings+j.BookingsDone == 0 {
 		tx.KV.Del(records.Jobs.Key(j.Uid))
+		if !j.gone {
+			tx.rememberFired(j)
+		}
 		j.gone = true
+	}
+}
+
+// rememberFired notes the latest due time that a deleted job has fired, so that the restore of an earlier backup does
+// not repeat any. Due times that fired early, under a fast clock, say nothing about those before them, and are left out.
+func (tx *Tx) rememberFired(j *Job) {
+	past, _ := fired.Spans(j.Fired).Split(tx.At)
+	if past.Last() == 0 || !tx.Has(feature.RestoredWork) {
+		return
+	}
+	tx.KV.Put(records.DeletedJobs.Key(tx.At, j.Uid), records.Number(uint64(past.Last())))
+	for tx.KV.Count(records.DeletedJobs.Prefix) > DeletedJobsKept {
+		tx.KV.Del(records.FirstKey(tx.KV, records.DeletedJobs.Prefix))
 	}
 }
 
