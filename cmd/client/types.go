@@ -377,6 +377,7 @@ type Archive struct {
 	SSE           string       `json:"sse,omitzero"`
 	SSEKMSKeyID   string       `json:"sse_kms_key_id,omitzero"`
 	ID            string       `json:"id,omitzero"`             // id of the cluster's history, which the storage must contain; it does not change when the archive moves or the cluster is rebuilt
+	Writer        string       `json:"writer,omitzero"`         // id under which this cluster writes to the storage
 	Waiting       uint64       `json:"waiting,omitzero"`        // number of executions and audit entries that are not written yet
 	WaitingBytes  int64        `json:"waiting_bytes,omitzero"`  // their size in the servers' memory
 	Flushing      bool         `json:"flushing,omitzero"`       // history that was pending at the latest flush, or that predates the archive, is still being written

@@ -29,6 +29,7 @@ type Archive struct {
 	SSE         string `json:"sse,omitempty"`
 	SSEKMSKeyID string `json:"sse_kms_key_id,omitempty"`
 	ID          string `json:"id,omitempty" doc:"id of the cluster's history, which the storage must contain; it does not change when the archive moves or the cluster is rebuilt"`
+	Writer      string `json:"writer,omitempty" doc:"id under which this cluster writes to the storage"`
 
 	Waiting      uint64    `json:"waiting" doc:"number of executions and audit entries that are not written yet"`
 	WaitingBytes int64     `json:"waiting_bytes" doc:"their size in the servers' memory"`
@@ -72,6 +73,7 @@ func FromArchive(a *orrerypb.ArchiveState) Archive {
 		SSE:          at.Sse,
 		SSEKMSKeyID:  at.SseKmsKeyId,
 		ID:           at.Identity.GetId(),
+		Writer:       at.Identity.GetWriter(),
 		Waiting:      a.Rows,
 		WaitingBytes: a.Bytes,
 		Flushing:     a.Copy != nil || (a.Rows > 0 && a.Written < a.Flush),

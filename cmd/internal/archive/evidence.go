@@ -89,7 +89,12 @@ func WriterAt(ctx context.Context, b Bucket, at time.Time) string {
 			chosen = s
 		}
 	}
-	object, err := b.Get(ctx, chosen.Name())
+	return WriterOf(ctx, b, chosen)
+}
+
+// WriterOf returns the id of the cluster that has stored a snapshot, or "" if that is not known.
+func WriterOf(ctx context.Context, b Bucket, s Snapshot) string {
+	object, err := b.Get(ctx, s.Name())
 	if err != nil {
 		return ""
 	}

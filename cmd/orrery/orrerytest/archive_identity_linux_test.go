@@ -183,6 +183,39 @@ func TestOnlyARebuiltClusterTakesOverUnasked_long(t *testing.T) {
 	empty.listsRuns(2)
 }
 
+func TestATakeOverBeforeTheRestoreHidesNoSnapshot_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	share := newNetworkShare(t)
+	lost := startSession(t)
+	hasty := startSession(t)
+	third := startSession(t)
+	lost.apply(countingJob)
+	lost.do("job run count --at 2100-01-01T00:00:00Z --key invoice-1")
+	lost.setsQuietly(share.url)
+	lost.untilStored(share.dir+"/snapshots/*.snapshot", 1)
+	lost.untilFlushed()
+
+	hasty.apply(countingJob)
+	hasty.do("archive set --take-over "+share.url, "can no longer use this archive")
+	hasty.untilStored(share.dir+"/snapshots/*.snapshot", 2)
+	hasty.restore(share.url, "skipped the snapshots that this cluster has stored")
+	hasty.do("booking list count", "invoice-1")
+
+	// Any other cluster may be the replacement of either.
+	all, _ := filepath.Glob(share.dir + "/snapshots/*.snapshot")
+	copied := t.TempDir()
+	if err := os.Mkdir(copied+"/snapshots", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range all[:2] {
+		if err := os.Link(path, copied+"/snapshots/"+filepath.Base(path)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	third.restore("file://"+copied, "without a restore: .*"+filepath.Base(all[0]))
+}
+
 func TestAnArchiveIsKnownAtAnyAddress_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()

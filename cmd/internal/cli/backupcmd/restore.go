@@ -84,7 +84,7 @@ func (f restoreFlags) restore(cmd *cobra.Command, c *client.Client, file string)
 	if err != nil {
 		return err
 	}
-	path, remove, err := source.fetch(cmd, file, true)
+	path, remove, err := source.fetch(cmd, file, c)
 	if err != nil {
 		return err
 	}

@@ -128,7 +128,7 @@ func snapshotInspectCommand() *cobra.Command {
 		Long:  "Check a snapshot and show what it contains. It needs no cluster.\n\n" + fromArchiveHelp,
 		Args:  command.CheckArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, files []string) error {
-			path, remove, err := source.fetch(cmd, files[0], false)
+			path, remove, err := source.fetch(cmd, files[0], nil)
 			if err != nil {
 				return err
 			}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/filearg"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
@@ -39,9 +40,12 @@ func (s *snapshotSource) addFlags(cmd *cobra.Command) {
 }
 
 // fetch returns a local path for the snapshot that arg names. If arg is the URL of an archive, it downloads the
-// snapshot to a temporary file, which remove deletes. With skipIDs, the downloaded snapshot is changed so that a
-// cluster restored from it does not reuse the IDs of a cluster that was restored earlier; see [store.State.SkipIDs].
-func (s snapshotSource) fetch(cmd *cobra.Command, arg string, skipIDs bool) (path string, remove func(), err error) {
+// snapshot to a temporary file, which remove deletes. into is the cluster that will be restored, or nil. For a restore,
+// the downloaded snapshot is changed so that the cluster does not reuse the IDs of a cluster that was restored earlier;
+// see [store.State.SkipIDs].
+func (s snapshotSource) fetch(
+	cmd *cobra.Command, arg string, into *client.Client,
+) (path string, remove func(), err error) {
 	if !strings.Contains(arg, "://") {
 		if s.location != (archive.Location{}) {
 			return "", nil, exit.Usagef("--endpoint, --region and --addressing are for an archive, but %s is a file",
@@ -55,12 +59,12 @@ func (s snapshotSource) fetch(cmd *cobra.Command, arg string, skipIDs bool) (pat
 	if err != nil {
 		return "", nil, err
 	}
-	state, used, err := newestSnapshot(cmd.Context(), bucket, name, cmd.ErrOrStderr())
+	state, used, err := newestSnapshot(cmd.Context(), bucket, name, into, cmd.ErrOrStderr())
 	if err != nil {
 		return "", nil, fmt.Errorf("%s: %w", s.location.URL, err)
 	}
 	defer state.Close()
-	if skipIDs {
+	if into != nil {
 		state.SkipIDs(used)
 	}
 	f, err := os.CreateTemp("", "orrery-*.snapshot")
@@ -90,9 +94,9 @@ func splitSnapshotURL(url string) (address, name string) {
 const archiveListTimeout = 20 * time.Second
 
 // newestSnapshot reads the snapshot called name from an archive, or if name is empty, the snapshot that [newestInUse]
-// chooses. used is the highest execution ID in any snapshot of the archive.
+// or [hiddenByTakeOver] chooses. used is the highest execution ID in any snapshot of the archive.
 func newestSnapshot(
-	ctx context.Context, b archive.Bucket, name string, report io.Writer,
+	ctx context.Context, b archive.Bucket, name string, into *client.Client, report io.Writer,
 ) (_ *store.State, used uint64, _ error) {
 	listing, cancel := context.WithTimeout(ctx, archiveListTimeout)
 	defer cancel()
@@ -113,8 +117,16 @@ func newestSnapshot(
 		state, err := readSnapshotIn(ctx, b, name)
 		return state, used, err
 	}
-	state, err := newestInUse(ctx, b, all, report)
-	return state, used, err
+	newest, err := newestInUse(ctx, b, all, report)
+	if err != nil {
+		return nil, 0, err
+	}
+	hidden, err := hiddenByTakeOver(ctx, b, all, newest, into, report)
+	if hidden == nil && err == nil {
+		return newest, used, nil
+	}
+	_ = newest.Close() // the state is only in memory, so closing loses nothing
+	return hidden, used, err
 }
 
 // newestInUse reads the newest intact snapshot whose cluster has had jobs, or if there is none, the newest intact
