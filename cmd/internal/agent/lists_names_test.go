@@ -83,6 +83,62 @@ func TestARenameThatOnlyTheArchiveKnowsIsNamed(t *testing.T) {
 	r.answerHas("/v1/audit?job=a1", "from a1")
 }
 
+// listHas checks the executions of a list, whatever gaps it names.
+func (r *running) listHas(path string, want ...string) {
+	r.t.Helper()
+	if ids, h := r.listed(path); !slices.Equal(ids, want) {
+		r.t.Errorf("%s lists %v, want %v: %v", path, ids, want, h)
+	}
+}
+
+func TestARenameThatARestoreHasUndoneHidesNoExecution(t *testing.T) {
+	t.Parallel()
+	for name, isRebuilt := range map[string]bool{"in the same cluster": false, "in a new cluster": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r, at := start(t, devConfig(t)), map[string]string{"url": "file://" + t.TempDir()}
+			r.must("PUT", "/v1/archive", at)
+			before := r.putAndRun("bills", "", 1)[0]
+			snapshot := r.must("GET", "/v1/snapshot", nil)
+			r.must("POST", "/v1/jobs/bills/rename?to=invoices", nil)
+			renamed := r.runToEnd("invoices")
+			r.flushArchive()
+			if isRebuilt {
+				r.stopCleanly()
+				r = start(t, devConfig(t))
+			}
+			r.restore([]byte(snapshot), false)
+			r.must("PUT", "/v1/archive", at)
+			after := r.runToEnd("bills")
+			for _, filter := range []string{"job=bills", "job=bills" + anyTime, "jobs=bill*"} {
+				r.listHas("/v1/executions?limit=5&"+filter, after, renamed, before)
+			}
+			r.putAndRun("invoices", "", 1) // another job
+			r.listHas("/v1/executions?limit=5&job=bills", after, renamed, before)
+		})
+	}
+}
+
+func TestAPatternFollowsARenameThatOnlyTheArchiveKnows(t *testing.T) {
+	t.Parallel()
+	lost, at := start(t, devConfig(t)), map[string]string{"url": "file://" + t.TempDir()}
+	lost.must("PUT", "/v1/archive", at)
+	first := lost.putAndRun("etl-load", "", 1)[0]
+	lost.must("POST", "/v1/jobs/etl-load/rename?to=import", nil)
+	second := lost.runToEnd("import")
+	lost.must("DELETE", "/v1/jobs/import", nil)
+	lost.putAndRun("import", "", 1) // another job
+	lost.flushArchive()
+	lost.stopCleanly()
+
+	r := start(t, devConfig(t))
+	r.must("PUT", "/v1/archive?take_over=true", at)
+	for range 2 { // the second list reads only the new entries
+		r.listHas("/v1/executions?limit=5&jobs=etl-*", second, first)
+		r.flushArchive()
+	}
+}
+
 func TestAFilterByTheNameOfEachPointsToItems(t *testing.T) {
 	t.Parallel()
 	r, job := start(t, devConfig(t)), shell("fan", "@manually", "true")

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -34,6 +35,8 @@ type archiveReaders struct {
 	mu     sync.Mutex
 	at     *orrerypb.ArchiveLocation
 	reader *archive.Reader
+
+	names atomic.Pointer[nameLog] // nil: no list has needed it
 }
 
 func (a *archiveReaders) of(at *orrerypb.ArchiveLocation) (*archive.Reader, error) {

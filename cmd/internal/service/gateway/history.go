@@ -74,6 +74,12 @@ func (c *Client) Merge(q archive.Query, kept History) (History, error) {
 	return History{Rows: page.Rows, More: max(page.More, kept.More), Missing: missingFrom(page, q, s.Archive, since)}, nil
 }
 
+// continuesInArchive reports whether [Client.Merge] needs more than the state's page.
+func (s Settings) continuesInArchive(q archive.Query, kept History) bool {
+	return q.Limit > 0 && later(kept.CompleteSince, s.foreignBefore()).After(q.From) &&
+		!s.isCompleteDownTo(kept.lastOfPage(q.Limit), kept.CompleteSince)
+}
+
 // lastOfPage returns the [archive.Oldest] row of the page, or nil if it has room for older ones.
 func (h History) lastOfPage(limit int) *orrerypb.ArchiveRow {
 	last := archive.Oldest(h.Rows)

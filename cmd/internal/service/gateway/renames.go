@@ -27,10 +27,18 @@ func (n Names) Has(name string, atNs int64) bool {
 
 // Renames returns the names, oldest first, of each job that the state's audit log knows to have had several.
 func (c *Client) Renames() ([]Names, error) {
-	req := &orrerypb.ListAuditRequest{Actions: []string{store.ActionRenameJob, store.ActionDeleteJob}}
-	entries, _, err := c.Audit(req, All)
-	slices.Reverse(entries)
+	entries, err := c.keptNameChanges()
 	return traceNames(entries), err
+}
+
+// nameChanges are the actions that take a name away from a job.
+var nameChanges = []string{store.ActionRenameJob, store.ActionDeleteJob}
+
+// keptNameChanges returns the renames and deletions in the state's audit log, oldest first.
+func (c *Client) keptNameChanges() ([]*orrerypb.AuditRecord, error) {
+	entries, _, err := c.Audit(&orrerypb.ListAuditRequest{Actions: nameChanges}, All)
+	slices.Reverse(entries)
+	return entries, err
 }
 
 // traceNames follows the renames among some entries, which begin with the oldest.

@@ -38,6 +38,13 @@ func (q Query) inArchive(c *gateway.Client, ofJob func(name string, uid uint64, 
 
 // continueAllJobs completes the list of all jobs, or of those that match a pattern.
 func (q Query) continueAllJobs(c *gateway.Client, kept keptPage) (api.ExecutionList, error) {
+	if q.Jobs != "" {
+		jobs, err := c.RenamesFor(archive.Query{From: q.From, Limit: q.Limit}, kept.History)
+		if err != nil {
+			return api.ExecutionList{}, err
+		}
+		q.aliases = namesOfJobsNamed(jobs, q.matchesName)
+	}
 	search := q.inArchive(c, q.selectsJob)
 	merged, err := c.Merge(search, kept.History)
 	return q.listOf(merged, kept), err
@@ -71,17 +78,38 @@ func (q Query) renamedJobs(c *gateway.Client) (map[uint64]bool, error) {
 }
 
 // otherNames is like [Query.renamedJobs], but returns their names, and also knows the jobs that were deleted.
-func (q Query) otherNames(c *gateway.Client) (all gateway.Names, _ error) {
+func (q Query) otherNames(c *gateway.Client) (gateway.Names, error) {
 	if q.Jobs == "" {
 		return nil, nil
 	}
 	jobs, err := c.Renames()
+	return namesOfJobsNamed(jobs, q.matchesName), err
+}
+
+// namesOfJobsNamed returns all names of those jobs that have had a name which matches.
+func namesOfJobsNamed(jobs []gateway.Names, matches func(name string) bool) (all gateway.Names) {
 	for _, names := range jobs {
-		if slices.ContainsFunc(names, func(f *orrerypb.FormerName) bool { return q.matchesName(f.Name) }) {
+		if slices.ContainsFunc(names, func(f *orrerypb.FormerName) bool { return matches(f.Name) }) {
 			all = append(all, names...)
 		}
 	}
-	return all, err
+	return all
+}
+
+// withUndoneNames adds the names to search.Jobs that a job may have had until a restore took it back to an earlier one.
+// The job itself does not know those. Some may be another job's, whose executions the search tells apart by their uid.
+func withUndoneNames(c *gateway.Client, job *orrerypb.JobView, search archive.Query, kept keptPage) ([]string, error) {
+	wasRestored, err := c.WasRestoredSince(wire.Time(job.GetRecord().GetCreatedNs()))
+	if !wasRestored || len(search.Jobs) == 0 {
+		return search.Jobs, err
+	}
+	jobs, err := c.RenamesFor(search, kept.History)
+	names := slices.Clone(search.Jobs)
+	for _, other := range namesOfJobsNamed(jobs, func(name string) bool { return slices.Contains(search.Jobs, name) }) {
+		names = append(names, other.Name)
+	}
+	slices.Sort(names)
+	return slices.Compact(names), err
 }
 
 // earlierNames returns the names that jobs had before they got a name.
@@ -133,6 +161,10 @@ func (q Query) continueJob(c *gateway.Client, kept keptPage) (api.ExecutionList,
 		kept.Add(gateway.Missing{CompleteSince: wire.Time(namedNs)})
 	} else {
 		search.From = wire.Time(job.GetState().GetCountsSinceNs())
+	}
+	search.Jobs, err = withUndoneNames(c, job, search, kept)
+	if err != nil {
+		return api.ExecutionList{}, err
 	}
 	merged, err := c.Merge(search, kept.History)
 	if gateway.DefinitionOf(job).History == orrery.NoHistory { // 1.1.0 wrote no gaps for it
