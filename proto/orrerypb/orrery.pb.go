@@ -21492,6 +21492,7 @@ type StartBackfillRequest struct {
 	Finishes      bool                   `protobuf:"varint,401,opt,name=finishes,proto3" json:"finishes,omitempty"`                                 // it is refused if a repair would repeat work
 	Corrects      bool                   `protobuf:"varint,402,opt,name=corrects,proto3" json:"corrects,omitempty"`                                 // the repairs get the values too
 	Replaces      []uint64               `protobuf:"varint,403,rep,packed,name=replaces,proto3" json:"replaces,omitempty"`                          // executions whose dates run from the start with corrected values; they are dismissed
+	LeftOut       []*Backfill            `protobuf:"bytes,404,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`                     // none, or for each of names: only the due times that it does not run, and their dates
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -21613,6 +21614,13 @@ func (x *StartBackfillRequest) GetCorrects() bool {
 func (x *StartBackfillRequest) GetReplaces() []uint64 {
 	if x != nil {
 		return x.Replaces
+	}
+	return nil
+}
+
+func (x *StartBackfillRequest) GetLeftOut() []*Backfill {
+	if x != nil {
+		return x.LeftOut
 	}
 	return nil
 }
@@ -29932,7 +29940,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0fBackfillRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x17\n" +
 	"\afrom_ns\x18\x02 \x01(\x03R\x06fromNs\x12\x13\n" +
-	"\x05to_ns\x18\x03 \x01(\x03R\x04toNs\"\x9d\x03\n" +
+	"\x05to_ns\x18\x03 \x01(\x03R\x04toNs\"\xce\x03\n" +
 	"\x14StartBackfillRequest\x12\x14\n" +
 	"\x05names\x18\x01 \x03(\tR\x05names\x12\x1b\n" +
 	"\tfrom_date\x18\x02 \x01(\x05R\bfromDate\x12\x17\n" +
@@ -29946,7 +29954,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\vonly_due_ns\x18\x90\x03 \x03(\x03R\tonlyDueNs\x12\x1b\n" +
 	"\bfinishes\x18\x91\x03 \x01(\bR\bfinishes\x12\x1b\n" +
 	"\bcorrects\x18\x92\x03 \x01(\bR\bcorrects\x12\x1b\n" +
-	"\breplaces\x18\x93\x03 \x03(\x04R\breplaces\"X\n" +
+	"\breplaces\x18\x93\x03 \x03(\x04R\breplaces\x12/\n" +
+	"\bleft_out\x18\x94\x03 \x03(\v2\x13.orrery.v1.BackfillR\aleftOut\"X\n" +
 	"\x14ListBackfillsRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -31297,99 +31306,100 @@ var file_orrery_proto_depIdxs = []int32{
 	36,  // 398: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
 	6,   // 399: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
 	6,   // 400: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	310, // 401: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	311, // 402: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	209, // 403: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
-	211, // 404: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
-	211, // 405: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
-	113, // 406: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
-	209, // 407: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
-	6,   // 408: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	146, // 409: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
-	107, // 410: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	256, // 411: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	125, // 412: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	18,  // 413: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	142, // 414: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	233, // 415: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	149, // 416: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	228, // 417: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	231, // 418: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	255, // 419: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	122, // 420: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	120, // 421: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	145, // 422: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	234, // 423: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	7,   // 424: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	144, // 425: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	16,  // 426: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	187, // 427: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
-	94,  // 428: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	81,  // 429: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
-	210, // 430: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
-	213, // 431: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
-	235, // 432: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
-	235, // 433: orrery.v1.Response.full:type_name -> orrery.v1.Fill
-	241, // 434: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
-	244, // 435: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
-	258, // 436: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
-	77,  // 437: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
-	247, // 438: orrery.v1.Response.former_scopes:type_name -> orrery.v1.FormerScope
-	109, // 439: orrery.v1.Response.restored:type_name -> orrery.v1.Restored
-	105, // 440: orrery.v1.Response.told:type_name -> orrery.v1.Told
-	68,  // 441: orrery.v1.Response.standing:type_name -> orrery.v1.Standing
-	70,  // 442: orrery.v1.Response.asked_items:type_name -> orrery.v1.ItemValues
-	91,  // 443: orrery.v1.Response.configured:type_name -> orrery.v1.ConfiguredSettings
-	230, // 444: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	229, // 445: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	232, // 446: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	29,  // 447: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	236, // 448: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	236, // 449: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	312, // 450: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
-	237, // 451: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
-	237, // 452: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
-	240, // 453: orrery.v1.ArchiveLocation.identity:type_name -> orrery.v1.ArchiveIdentity
-	239, // 454: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
-	248, // 455: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
-	246, // 456: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
-	243, // 457: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
-	240, // 458: orrery.v1.ArchiveState.identity:type_name -> orrery.v1.ArchiveIdentity
-	246, // 459: orrery.v1.ArchiveState.pending_gaps:type_name -> orrery.v1.ArchiveGap
-	242, // 460: orrery.v1.ArchiveState.unsent:type_name -> orrery.v1.UnsentOutput
-	125, // 461: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
-	149, // 462: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
-	246, // 463: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
-	112, // 464: orrery.v1.ArchiveRow.accepted:type_name -> orrery.v1.Accepted
-	245, // 465: orrery.v1.ArchiveRow.link:type_name -> orrery.v1.ArchiveLink
-	239, // 466: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
-	239, // 467: orrery.v1.Archived.location:type_name -> orrery.v1.ArchiveLocation
-	147, // 468: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	147, // 469: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	113, // 470: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	114, // 471: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	113, // 472: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	171, // 473: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	21,  // 474: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	313, // 475: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
-	259, // 476: orrery.v1.WorkerRecord.copy:type_name -> orrery.v1.WorkerCopy
-	265, // 477: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
-	262, // 478: orrery.v1.WriteWorker.seen:type_name -> orrery.v1.SeenWorkers
-	261, // 479: orrery.v1.WriteWorker.resign:type_name -> orrery.v1.WorkerRef
-	264, // 480: orrery.v1.WriteWorker.set:type_name -> orrery.v1.ChangeWorker
-	259, // 481: orrery.v1.WriteWorker.copied:type_name -> orrery.v1.WorkerCopy
-	263, // 482: orrery.v1.SeenWorkers.workers:type_name -> orrery.v1.SeenWorker
-	13,  // 483: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	4,   // 484: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	4,   // 485: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
-	6,   // 486: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	4,   // 487: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	13,  // 488: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	489, // [489:489] is the sub-list for method output_type
-	489, // [489:489] is the sub-list for method input_type
-	489, // [489:489] is the sub-list for extension type_name
-	489, // [489:489] is the sub-list for extension extendee
-	0,   // [0:489] is the sub-list for field type_name
+	45,  // 401: orrery.v1.StartBackfillRequest.left_out:type_name -> orrery.v1.Backfill
+	310, // 402: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	311, // 403: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	209, // 404: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
+	211, // 405: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
+	211, // 406: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
+	113, // 407: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
+	209, // 408: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
+	6,   // 409: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	146, // 410: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
+	107, // 411: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	256, // 412: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	125, // 413: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	18,  // 414: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	142, // 415: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	233, // 416: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	149, // 417: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	228, // 418: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	231, // 419: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	255, // 420: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	122, // 421: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	120, // 422: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	145, // 423: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	234, // 424: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	7,   // 425: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	144, // 426: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	16,  // 427: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	187, // 428: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
+	94,  // 429: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	81,  // 430: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
+	210, // 431: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
+	213, // 432: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
+	235, // 433: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
+	235, // 434: orrery.v1.Response.full:type_name -> orrery.v1.Fill
+	241, // 435: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
+	244, // 436: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
+	258, // 437: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
+	77,  // 438: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
+	247, // 439: orrery.v1.Response.former_scopes:type_name -> orrery.v1.FormerScope
+	109, // 440: orrery.v1.Response.restored:type_name -> orrery.v1.Restored
+	105, // 441: orrery.v1.Response.told:type_name -> orrery.v1.Told
+	68,  // 442: orrery.v1.Response.standing:type_name -> orrery.v1.Standing
+	70,  // 443: orrery.v1.Response.asked_items:type_name -> orrery.v1.ItemValues
+	91,  // 444: orrery.v1.Response.configured:type_name -> orrery.v1.ConfiguredSettings
+	230, // 445: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	229, // 446: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	232, // 447: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	29,  // 448: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	236, // 449: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	236, // 450: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	312, // 451: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
+	237, // 452: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
+	237, // 453: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
+	240, // 454: orrery.v1.ArchiveLocation.identity:type_name -> orrery.v1.ArchiveIdentity
+	239, // 455: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
+	248, // 456: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
+	246, // 457: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
+	243, // 458: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
+	240, // 459: orrery.v1.ArchiveState.identity:type_name -> orrery.v1.ArchiveIdentity
+	246, // 460: orrery.v1.ArchiveState.pending_gaps:type_name -> orrery.v1.ArchiveGap
+	242, // 461: orrery.v1.ArchiveState.unsent:type_name -> orrery.v1.UnsentOutput
+	125, // 462: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
+	149, // 463: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
+	246, // 464: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
+	112, // 465: orrery.v1.ArchiveRow.accepted:type_name -> orrery.v1.Accepted
+	245, // 466: orrery.v1.ArchiveRow.link:type_name -> orrery.v1.ArchiveLink
+	239, // 467: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
+	239, // 468: orrery.v1.Archived.location:type_name -> orrery.v1.ArchiveLocation
+	147, // 469: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	147, // 470: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	113, // 471: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	114, // 472: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	113, // 473: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	171, // 474: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	21,  // 475: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	313, // 476: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
+	259, // 477: orrery.v1.WorkerRecord.copy:type_name -> orrery.v1.WorkerCopy
+	265, // 478: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
+	262, // 479: orrery.v1.WriteWorker.seen:type_name -> orrery.v1.SeenWorkers
+	261, // 480: orrery.v1.WriteWorker.resign:type_name -> orrery.v1.WorkerRef
+	264, // 481: orrery.v1.WriteWorker.set:type_name -> orrery.v1.ChangeWorker
+	259, // 482: orrery.v1.WriteWorker.copied:type_name -> orrery.v1.WorkerCopy
+	263, // 483: orrery.v1.SeenWorkers.workers:type_name -> orrery.v1.SeenWorker
+	13,  // 484: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	4,   // 485: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	4,   // 486: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
+	6,   // 487: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	4,   // 488: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	13,  // 489: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	490, // [490:490] is the sub-list for method output_type
+	490, // [490:490] is the sub-list for method input_type
+	490, // [490:490] is the sub-list for extension type_name
+	490, // [490:490] is the sub-list for extension extendee
+	0,   // [0:490] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }

@@ -243,6 +243,23 @@ func TestABackfillLeavesOutADueTimeThatWaitsForAMember_long(t *testing.T) {
 	s.until("execution list dump", "succeeded.*(schedule|catch_up)")
 }
 
+func TestABackfillOfSeveralJobsLeavesOutOnlyWhatWaits_long(t *testing.T) {
+	s := newSession(t)
+	jobs := fmt.Sprintf(`
+- {name: dump, %[1]s, tags: {%%s}, command: "true"}
+- {name: mail, %[1]s, command: "true"}`, dailyDueSoon())
+	s.apply(fmt.Sprintf(jobs, "host: away"))
+	leftOut := "still waits to start as execution " + s.latest("dump", "queued") + ", so the backfill leaves that work out"
+	_, today := noonZone()
+	backfill := "job backfill dump mail --to " + today(0) + " --from "
+	s.do(backfill+today(0)+" --wait", leftOut)
+	s.do("job backfill mail -o json", `"total": 1`, `"succeeded": 1`)
+	s.do(backfill+today(-1), leftOut)
+	s.apply(fmt.Sprintf(jobs, ""))
+	s.until("job backfill dump -o json", `"total": 1`, `"succeeded": 1`)
+	s.until("job backfill mail -o json", `"total": 2`, `"succeeded": 2`)
+}
+
 func TestAManualRunAsksAboutADueTimeThatWaitsForAMember_long(t *testing.T) {
 	s := newSession(t)
 	daily := dailyDueSoon()

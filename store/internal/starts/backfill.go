@@ -35,6 +35,9 @@ const maxBackfillDues = orrery.MaxFires
 var startBackfillCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.StartBackfill]{
 	Since: feature.Dates,
 	Fields: func(command *orrerypb.StartBackfill) feature.Feature {
+		if len(command.GetRequest().GetLeftOut()) > 0 {
+			return feature.Work
+		}
 		return pick.If(len(command.GetRequest().GetRepairs()) > 0, feature.ItemRows, 0)
 	},
 	Permit: func(tx *txn.Tx, command *orrerypb.StartBackfill) error {
@@ -69,13 +72,15 @@ func startBackfill(tx *txn.Tx, command *orrerypb.StartBackfill) *orrerypb.Answer
 		return apply.Refuse(orrery.Invalid, "a backfill without jobs; at least one is expected")
 	}
 	failed := command.Request.GetRepairs()
+	hasRuns := slices.ContainsFunc(command.Jobs, func(part *orrerypb.Backfill) bool { return len(part.DueNs) > 0 })
 	var jobs []*txn.Job
-	for _, part := range command.Jobs {
+	for i, part := range command.Jobs {
 		j := tx.JobNamed(part.Job)
 		if j == nil {
 			return apply.Refuse(orrery.NotFound, "no job %q", part.Job)
 		}
-		if n := len(part.DueNs); n+len(failed) == 0 || n > maxBackfillDues {
+		mayBeEmpty := len(failed) > 0 || (hasRuns && len(leftOutOf(command.Request, i).GetDueNs()) > 0)
+		if n := len(part.DueNs); (n == 0 && !mayBeEmpty) || n > maxBackfillDues {
 			return apply.Refuse(orrery.Invalid, "a backfill of %q with %d due times; between 1 and %d are accepted",
 				j.Name, n, maxBackfillDues)
 		}
@@ -106,7 +111,7 @@ func startBackfill(tx *txn.Tx, command *orrerypb.StartBackfill) *orrerypb.Answer
 			x.RequestId = tx.Request
 			x.Author = starter(tx)
 			bookings.JoinBackfill(x, id, command.Request.GetParallel())
-			if sharesDate(command, part, n) {
+			if sharesDate(command, i, n) {
 				owed.MarkDueTime(tx, x)
 			}
 			owed.Mark(tx, jobs[i], x)
@@ -118,9 +123,13 @@ func startBackfill(tx *txn.Tx, command *orrerypb.StartBackfill) *orrerypb.Answer
 	return answer
 }
 
-// sharesDate reports whether the date of the n-th due time in a part of a backfill has other due times too. The due times
-// of a part are sorted, so those of one date are neighbors.
-func sharesDate(command *orrerypb.StartBackfill, part *orrerypb.Backfill, n int) bool {
+// sharesDate reports whether the date of the n-th due time in the i-th part of a backfill has other due times too. The due
+// times of a part are sorted, so those of one date are neighbors.
+func sharesDate(command *orrerypb.StartBackfill, i, n int) bool {
+	part := command.Jobs[i]
+	if n < len(part.Dates) && slices.Contains(leftOutOf(command.Request, i).GetDates(), part.Dates[n]) {
+		return true
+	}
 	isOnSameDate := func(other int) bool {
 		return other >= 0 && max(n, other) < len(part.Dates) && part.Dates[other] == part.Dates[n]
 	}

@@ -40,6 +40,8 @@ func PlanBackfill(
 		if err != nil {
 			return nil, orrery.Invalidf("backfill of %q: %v", name, err)
 		}
+		leftOut := leftOutOf(request, i).GetDueNs()
+		dues = slices.DeleteFunc(dues, func(due time.Time) bool { return slices.Contains(leftOut, wire.Nanos(due)) })
 		total += len(dues)
 		if total > maxBackfillDues {
 			return nil, orrery.Invalidf(
@@ -92,6 +94,14 @@ func backfillDues(def *defs.Definition, request *orrerypb.StartBackfillRequest, 
 		return nil, orrery.Invalidf("none of the %d dates has a due time", len(request.Dates))
 	}
 	return dues, nil
+}
+
+// leftOutOf returns the due times that a request leaves out for its i-th job, or nil.
+func leftOutOf(request *orrerypb.StartBackfillRequest, i int) *orrerypb.Backfill {
+	if i >= len(request.GetLeftOut()) {
+		return nil
+	}
+	return request.LeftOut[i]
 }
 
 // valuesFor returns the part of a backfill's given values that goes to the job def. It leaves out the parameters that

@@ -17,23 +17,38 @@ import (
 // A backfill that reaches up to today can include a due time whose execution still waits, for example for a drained
 // member. That execution will do the work, so the backfill leaves the due time out.
 
-// leaveOutWaiting narrows the request of a planned backfill. definitions are those of the plan's jobs. The jobs of one
-// request share their dates, so with several jobs it only warns. The error has code Conflict if no due time is left.
+// leaveOutWaiting narrows the request of a planned backfill. definitions are those of the plan's jobs. The error has code
+// Conflict if no job has a due time left.
 func leaveOutWaiting(c *gateway.Client, plan *orrerypb.StartBackfill, definitions []*store.Definition) error {
+	leftOut := make([]*orrerypb.Backfill, len(plan.Jobs))
+	reasons := make([]string, len(plan.Jobs))
+	remaining := 0
 	for i, part := range plan.Jobs {
 		waiting, err := waitingExecutions(c, part, definitions[i].Job.Params)
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
-		case len(waiting) == 0:
-		case len(plan.Jobs) > 1:
-			c.Warn(part.Job, describeWaiting(waiting)+", and the backfill repeats that work; "+
-				"to run it only once, use orrery execution cancel")
-		case len(waiting) == len(part.DueNs):
-			return orrery.Errorf(orrery.Conflict, "job %q has nothing to backfill: %s", part.Job, describeWaiting(waiting))
+		}
+		remaining += len(part.DueNs) - len(waiting)
+		leftOut[i] = &orrerypb.Backfill{}
+		for n, due := range part.DueNs {
+			if waiting[due] != nil {
+				leftOut[i].DueNs = append(leftOut[i].DueNs, due)
+				leftOut[i].Dates = append(leftOut[i].Dates, part.Dates[n])
+			}
+		}
+		if len(waiting) > 0 {
+			reasons[i] = describeWaiting(waiting)
+			plan.Request.LeftOut = leftOut
+		}
+	}
+	for i, reason := range reasons {
+		job := plan.Jobs[i].Job
+		switch {
+		case reason == "":
+		case remaining == 0:
+			return orrery.Errorf(orrery.Conflict, "job %q has nothing to backfill: %s", job, reason)
 		default:
-			c.Warn(part.Job, describeWaiting(waiting)+", so the backfill leaves that work out")
-			leaveOut(plan.Request, part, waiting)
+			c.Warn(job, reason+", so the backfill leaves that work out")
 		}
 	}
 	return nil
@@ -67,24 +82,4 @@ func describeWaiting(waiting map[int64]*orrerypb.ExecutionRecord) string {
 		text += fmt.Sprintf(", like %d more", len(waiting)-1)
 	}
 	return text
-}
-
-// leaveOut limits a request to the due times of its only part that do not wait.
-func leaveOut(request *orrerypb.StartBackfillRequest, part *orrerypb.Backfill, waiting map[int64]*orrerypb.ExecutionRecord) {
-	isPartial := map[int32]bool{}
-	for i, due := range part.DueNs {
-		isPartial[part.Dates[i]] = isPartial[part.Dates[i]] || waiting[due] != nil
-	}
-	request.Dates = nil
-	for i, due := range part.DueNs {
-		if waiting[due] != nil {
-			continue
-		}
-		request.Dates = append(request.Dates, part.Dates[i])
-		if isPartial[part.Dates[i]] {
-			request.OnlyDueNs = append(request.OnlyDueNs, due)
-		}
-	}
-	request.Dates = ascending(request.Dates)
-	request.OnlyDueNs = ascending(request.OnlyDueNs)
 }
