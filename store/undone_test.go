@@ -267,3 +267,20 @@ func TestTheFailedBootsOfTwoMembersAreRetriedTogether(t *testing.T) {
 		begins(t, s.send(nil, &orrerypb.Command{Body: finish}), "done")
 	}
 }
+
+func TestABootStaysUndoneUntilItsMemberSucceeds(t *testing.T) {
+	const dated = "put a schedule=@reboot; put w waits=a;"
+	for name, story := range map[string]string{
+		"it has never started": `put a schedule=@reboot; boot m1 1 a; done 1 fail reason=start_deadline
+			boot m2 1 a; = a missed retry=1; done 2 ok; = a missed retry=1; boot m1 2 a; done 3 ok; =`,
+		"its retry runs it": `put a schedule=@reboot; boot m1 1 a; done 1 fail reason=start_deadline
+			boot m2 1 a; done 2 ok; retry 1; work 3 fail; boot m3 1 a; done 4 ok; = a failed retry=3
+			retry 3; work 5 ok; =`,
+		"its date is owed": dated + `boot m1 1 a date=1; done 1 fail; boot m2 1 a date=1; = a failed day=1 retry=1
+			done 2 fail; boot m3 1 a date=1; done 3 ok; = a failed day=1 retry=1, a failed day=1 retry=2
+			boot m2 2 a date=1; done 4 ok; = a failed day=1 retry=1
+			boot m1 2 a date=2; done 5 ok; = a failed day=1 retry=1; retry 1; work 6 ok; =`,
+	} {
+		t.Run(name, func(t *testing.T) { scripted(t).tell(t, story) })
+	}
+}

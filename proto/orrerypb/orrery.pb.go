@@ -6367,6 +6367,7 @@ type Undone struct {
 	Occurrence    int64                  `protobuf:"varint,400,opt,name=occurrence,proto3" json:"occurrence,omitempty"` // version 9, as are the following; see work.Key for this and the next
 	Origin        uint64                 `protobuf:"varint,401,opt,name=origin,proto3" json:"origin,omitempty"`
 	Input         uint64                 `protobuf:"fixed64,402,opt,name=input,proto3" json:"input,omitempty"` // a digest of the values that its latest run had; 0: it had none
+	Member        string                 `protobuf:"bytes,403,opt,name=member,proto3" json:"member,omitempty"` // whose boot the work is for; "": it is other work
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6518,6 +6519,13 @@ func (x *Undone) GetInput() uint64 {
 		return x.Input
 	}
 	return 0
+}
+
+func (x *Undone) GetMember() string {
+	if x != nil {
+		return x.Member
+	}
+	return ""
 }
 
 // WorkRequest asks where the work stands that a retry or a new run would do. It has retry or run.
@@ -28371,7 +28379,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05kinds\x18\x02 \x03(\tR\x05kinds\x12\x12\n" +
 	"\x04note\x18\x03 \x01(\tR\x04note\x12\x15\n" +
 	"\x06for_ns\x18\x04 \x01(\x03R\x05forNs\x12\x19\n" +
-	"\alasting\x18\xc0\x02 \x01(\bR\alasting\"\xbe\x03\n" +
+	"\alasting\x18\xc0\x02 \x01(\bR\alasting\"\xd7\x03\n" +
 	"\x06Undone\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x16\n" +
 	"\x06missed\x18\x02 \x01(\bR\x06missed\x12\x12\n" +
@@ -28392,7 +28400,8 @@ const file_orrery_proto_rawDesc = "" +
 	"occurrence\x18\x90\x03 \x01(\x03R\n" +
 	"occurrence\x12\x17\n" +
 	"\x06origin\x18\x91\x03 \x01(\x04R\x06origin\x12\x15\n" +
-	"\x05input\x18\x92\x03 \x01(\x06R\x05input\"\xbc\x02\n" +
+	"\x05input\x18\x92\x03 \x01(\x06R\x05input\x12\x17\n" +
+	"\x06member\x18\x93\x03 \x01(\tR\x06member\"\xbc\x02\n" +
 	"\vWorkRequest\x12'\n" +
 	"\x05retry\x18\x01 \x01(\v2\x11.orrery.v1.RepairR\x05retry\x12#\n" +
 	"\x03run\x18\x02 \x01(\v2\x11.orrery.v1.ManualR\x03run\x12\x1e\n" +

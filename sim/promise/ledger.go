@@ -246,6 +246,7 @@ type execution struct {
 	// The member of the first attempt of each slot, also if that was withdrawn; "": none yet.
 	chosen []string
 
+	booted       string   // the member whose boot has caused it; "": it has another cause
 	away         []string // the members that its roll has left out
 	named        []string // the items or members that a person has started it for; nil: all
 	handsOnItems bool     // it has fanned out, and ended under a version in which items go on

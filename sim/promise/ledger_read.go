@@ -46,6 +46,7 @@ type reader struct {
 	stops     []bool // for each cancellation of a backfill, whether it includes what runs
 	books     []*orrerypb.BookRequest
 	requested map[orrery.ExecutionID]*orrerypb.Command // by the execution in its answer
+	boots     map[uint64][]string                      // by job: the members whose boots start it, in order
 	finishes  []*orrerypb.FinishItem
 	wrote     map[uint64]*Logged  // entries by index
 	deletes   map[orrery.UID]bool // requested by clients
@@ -94,6 +95,7 @@ func (r *reader) commands(c *Commit) {
 	r.deletes = nil
 	r.books = nil
 	r.requested = nil
+	r.boots = nil
 	for i, command := range c.Entry.GetCommands() {
 		r.latest = max(r.latest, command.GetAtNs())
 		switch body := command.GetBody().(type) {
@@ -107,6 +109,7 @@ func (r *reader) commands(c *Commit) {
 					r.requested = map[orrery.ExecutionID]*orrerypb.Command{}
 				}
 				r.requested[orrery.ExecutionID(c.Answers[i].GetExecution())] = command
+				r.noteBoot(command.GetTrigger().GetBoot())
 			}
 		case *orrerypb.Command_SetClock:
 			if effective(c, i) {
@@ -583,6 +586,8 @@ func (r *reader) created(e *orrerypb.Event) {
 	case orrery.CauseManual:
 		x.given = command.GetTrigger().GetManual().GetValues().GetPlain()
 		x.named = command.GetTrigger().GetManual().GetItems()
+	case orrery.CauseBoot:
+		x.booted = r.nextBoot(e.GetUid())
 	case orrery.CauseBackfill:
 		if x.backfill != nil {
 			x.given = x.backfill.request.GetValues().GetPlain()

@@ -54,7 +54,7 @@ func (b *backlog) owedAt(index uint64) int {
 }
 
 // undone is work that a job has not done; it never changes. Each piece of owed work has one. Other executions share one
-// for their failures, and one for their misses. The failed boots of each member share one of their own.
+// for their failures, and one for their misses. What the boots of a member leave is kept apart from all other work.
 type undone struct {
 	task
 	x      *execution // the latest for it
@@ -63,7 +63,7 @@ type undone struct {
 	missed bool // no run has failed at it
 	former bool // from before owedFrom
 
-	member string // whose boot has failed; "": it is other work
+	member string // whose boot it is for; "": it is other work
 
 	leftOut  bool // only the members that x lacks are undone, which delays no recovery
 	outdated bool // x has succeeded before the repair of a parent, which delays no recovery either
@@ -73,10 +73,13 @@ type undone struct {
 
 // shares reports whether a job keeps only one of two.
 func (u *undone) shares(o *undone) bool {
+	if u.member != o.member {
+		return false
+	}
 	if u.owed {
 		return o.owed && o.task == u.task
 	}
-	return !o.owed && o.missed == u.missed && o.member == u.member
+	return !o.owed && (o.missed == u.missed || u.member != "")
 }
 
 // continuedBy reports whether an execution is the one that has left the work, or its repair.
@@ -90,7 +93,7 @@ func (u *undone) doneBy(x *execution, cause orrery.CauseKind) bool {
 	case x.formerEnds != nil && x.id < u.x.id:
 		return false
 	case u.member != "":
-		return x.subject == "" && x.hasSucceededOn(u.member)
+		return x.subject == "" && x.hasSucceededOn(u.member) && (!u.owed || x.day == u.day)
 	case u.former:
 		return !x.ofBackfill()
 	case x.covers(u.task), x.corrected() == u.task:
@@ -128,8 +131,8 @@ func (r *reader) trackWork(x *execution, end *orrerypb.Event) {
 	if left.former && ran {
 		b.undone = nil // only the latest run counted
 	}
-	if r.raised >= fineWorkFrom && x.cause == orrery.CauseBoot && !x.owed && !left.missed && len(x.attempts) > 0 {
-		left.member = x.attempts[0].member
+	if r.raised >= fineWorkFrom {
+		left.member = x.booted
 	}
 	if r.raised >= fineWorkFrom {
 		b.forgetUncertain(x, r.isAskedFor(x))
@@ -152,9 +155,7 @@ func (r *reader) trackWork(x *execution, end *orrerypb.Event) {
 		}
 	case i >= 0:
 		left.missed = left.missed && b.undone[i].missed
-		if !left.owed {
-			left.member = cmp.Or(b.undone[i].member, left.member)
-		}
+		left.member = b.undone[i].member
 		b.undone = slices.Delete(b.undone, i, i+1)
 		b.leave(left)
 	case x.formerEnds != nil: // its first end was dealt with
@@ -167,6 +168,25 @@ func (r *reader) trackWork(x *execution, end *orrerypb.Event) {
 	x.leftDateOwed = r.raised >= fineWorkFrom && x.outcome == orrery.OutcomeSucceeded && x.subject != "" && b.owes(x.day)
 	if ran && x.standsForDate() && x.reason != orrery.ReasonOver && !x.leftDateOwed {
 		b.noteEnd(orrery.Date(end.GetDate()), x.outcome)
+	}
+}
+
+// nextBoot returns the member whose boot has caused the next execution of a job in the current commit, or "".
+func (r *reader) nextBoot(uid uint64) (member string) {
+	if members := r.boots[uid]; len(members) > 0 {
+		member = members[0]
+		r.boots[uid] = members[1:]
+	}
+	return member
+}
+
+// noteBoot remembers the jobs that an effective command starts for a boot. boot may be nil.
+func (r *reader) noteBoot(boot *orrerypb.Boot) {
+	for _, job := range boot.GetJobs() {
+		if r.boots == nil {
+			r.boots = map[uint64][]string{}
+		}
+		r.boots[job.GetUid()] = append(r.boots[job.GetUid()], boot.GetPlace().GetMember())
 	}
 }
 
@@ -354,7 +374,7 @@ func (b *backlog) remove(match func(*undone) bool) { b.undone = slices.DeleteFun
 // leave adds undone work. A failure outranks a miss, and the repair of an earlier date.
 func (b *backlog) leave(u *undone) {
 	if !u.owed && !u.missed {
-		b.remove(func(o *undone) bool { return !o.owed && o.missed })
+		b.remove(func(o *undone) bool { return !o.owed && o.missed && o.member == "" })
 	}
 	switch i := slices.IndexFunc(b.undone, u.shares); {
 	case i < 0:

@@ -248,7 +248,7 @@ func (in inspection) mayOmit(u *undone) bool {
 		isOpen := func(x *execution) bool { return x.openAt(in.point) }
 		return in.version.def.Disabled || in.partial || in.unplaced || slices.ContainsFunc(u.x.job.executions, isOpen)
 	case !u.owed:
-		return u.missed || in.version.def.Disabled || in.partial
+		return (u.missed && u.member == "") || in.version.def.Disabled || in.partial
 	case !u.missed:
 		return false
 	case in.partial: // an older failure may stand for it

@@ -7,14 +7,14 @@ import (
 )
 
 // undone is work that a job has not done. Each piece of owed work has one. Other runs share one for their failures, and
-// one for their misses. The failed boots of each member share one of their own.
+// one for their misses. What the boots of a member leave is kept apart from all other work.
 type undone struct {
 	run    *Run // the latest for it
 	date   string
 	owed   bool
 	missed bool   // no run has failed at it
 	input  string // of the run, when it ended
-	member string // whose boot has failed; "": it is other work
+	member string // whose boot it is for; "": it is other work
 
 	leftOut  bool // only the members that the run lacks are undone, which delays no recovery
 	outdated bool // the run has succeeded before the repair of a parent, which delays no recovery either
@@ -22,10 +22,13 @@ type undone struct {
 
 // shares reports whether a job keeps only one of two.
 func (u undone) shares(o undone) bool {
+	if u.member != o.member {
+		return false
+	}
 	if u.owed {
 		return o.isOwedFor(u.date, u.run.subject) && o.run.due == u.run.due && o.run.chain == u.run.chain
 	}
-	return !o.owed && u.missed == o.missed && u.member == o.member
+	return !o.owed && (u.missed == o.missed || u.member != "")
 }
 
 func (u undone) isOwedFor(date, subject string) bool {
@@ -48,7 +51,8 @@ func (u undone) doneBy(r *Run) bool {
 	case r.former != Open && r.number < u.run.number:
 		return false
 	case u.member != "":
-		return r.subject == "" && slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.Member == u.member })
+		ranThere := slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.Member == u.member })
+		return r.subject == "" && ranThere && (!u.owed || r.Date == u.date)
 	case r.Date == u.date && r.work.covers(u.run.work):
 		return true
 	case r.Date == u.date && r.Cause == Repaired && len(r.parents) == 0 &&
@@ -67,8 +71,8 @@ func (s *Scheduler) trackWork(r *Run) (settled bool) {
 	if r.isForSomeMembers() {
 		left.input = "" // equal values do not make it the work of all members
 	}
-	if r.Cause == Booted && !r.owed && r.failed() && r.hadAttempt() && !s.CoarseWork {
-		left.member = r.Parts[0].Member
+	if r.Cause == Booted && !s.CoarseWork {
+		left.member = r.bootedMember()
 	}
 	if !s.CoarseWork && !r.withdrawn() {
 		settled = s.settleItems(r) && r.Outcome == Succeeded
@@ -87,9 +91,7 @@ func (s *Scheduler) trackWork(r *Run) (settled bool) {
 		}
 	case i >= 0 && r.Through == 0:
 		left.missed = left.missed && t.undone[i].missed
-		if !left.owed {
-			left.member = cmp.Or(t.undone[i].member, left.member)
-		}
+		left.member = t.undone[i].member
 		t.undone = slices.Delete(t.undone, i, i+1)
 		t.leave(left)
 	case r.former != Open: // its first end was dealt with
@@ -98,6 +100,14 @@ func (s *Scheduler) trackWork(r *Run) (settled bool) {
 		t.leave(left)
 	}
 	return settled
+}
+
+// bootedMember returns the member whose boot has caused r. It is "" for a recalled run that has had no attempt.
+func (r *Run) bootedMember() string {
+	if len(r.Parts) > 0 {
+		return r.Parts[0].Member
+	}
+	return cmp.Or(r.pinned...)
 }
 
 // wasDropped reports whether a run has ended early, and its work is still owed.
@@ -192,6 +202,8 @@ func (t *trouble) leave(u undone) {
 func (u undone) sawSameInput(r *Run) bool {
 	switch {
 	case !u.owed, u.date != r.Date, cmp.Or(u.run.due, r.due) != r.due, !r.isAskedFor(), r.tree.root.only != nil:
+		return false
+	case u.member != "":
 		return false
 	case u.run.subject == r.subject:
 		return u.input == r.input()

@@ -74,6 +74,8 @@ func (in *inspection) needsNobody(j *orrerypb.JobState, all []*orrerypb.Undone) 
 			return true
 		case u.Owed:
 			return u.Missed && (in.standings.HasOpenTwin(j.Uid, u) || (unplaced.GetOwed() && u.Execution == unplaced.Id))
+		case u.Missed && owed.IsOfBoot(u): // the job's other executions are on other members
+			return j.Disabled || u.Execution == unplaced.GetId()
 		case u.Missed:
 			return j.Disabled || unplaced != nil || dated[u.Execution] || stored.RunsNow()
 		}

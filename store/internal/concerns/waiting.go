@@ -65,6 +65,7 @@ func (in *inspection) checkWaits(uid uint64) {
 func (in *inspection) addUnplaced(j *orrerypb.JobState) bool {
 	last := load.Execution(in.KV, slices.Max(load.RecentClosedIDs(in.KV, j.Uid)))
 	u := load.Undone(in.KV, j.Uid, pick.If(last.Owed, owed.WorkKey(work.KeyOf(last)), owed.SharedMiss))
+	u = cmp.Or(owed.BootLeftBy(in.KV, j, last), u)
 	if u == nil && last.Dismissed {
 		return false
 	}

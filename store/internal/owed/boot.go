@@ -7,29 +7,60 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// An @reboot job prepares each member, so its success on web2 does not make up for its failure on web1. But any later
-// success on web1 does, whatever its date, so the run is not owed. Its failure instead goes into a record that only the
-// boots of that member share. The record has a subject, which no other record without owed work has.
+// An @reboot job prepares each member, so its success on web2 does not make up for its failure or its miss on web1.
+// What a boot leaves undone therefore goes into a record that names the member, and that only a success on that member
+// ends. If the job's dates are owed, a member has one such record for each date, and otherwise one for all its boots.
 
-// bootSubject returns the subject of the record for the failed boots of a member.
-func bootSubject(member string) uint64 { return DigestOf([]byte("boot " + member)) }
+// bootMark follows the work in the key of a boot's record, and precedes a digest of the member's name.
+const bootMark = "@"
 
-// IsOfBoot reports whether u, which may be nil, is the record for the failed boots of one member.
-func IsOfBoot(u *orrerypb.Undone) bool { return !u.GetOwed() && u.GetSubject() != 0 }
-
-// hasFailedAtBoot reports whether the closed execution x belongs in the record of its member.
-func hasFailedAtBoot(tx *txn.Tx, x *txn.Execution) bool {
-	return orrery.CauseKind(x.Cause) == orrery.CauseBoot && !x.Owed && facts.IsFailure(x.Outcome) &&
-		work.HasStarted(x.ExecutionRecord) && tx.Has(feature.BootFailures)
+// bootSuffix returns the end of the key of the record u, for which [IsOfBoot] is true.
+func bootSuffix(u *orrerypb.Undone) string {
+	return bootMark + records.Number(DigestOf([]byte(u.Member)))
 }
 
-// runsOnMemberOf reports whether x does the job's regular work on the member of u, for which [IsOfBoot] is true.
+// IsOfBoot reports whether u, which may be nil, is a record for the boots of one member.
+func IsOfBoot(u *orrerypb.Undone) bool { return u.GetMember() != "" }
+
+// bootedMember returns the member whose boot has caused x, or "".
+func bootedMember(tx *txn.Tx, x *txn.Execution) string {
+	switch {
+	case orrery.CauseKind(x.Cause) != orrery.CauseBoot, !tx.Has(feature.BootFailures):
+		return ""
+	case len(x.Members) > 0:
+		return x.Members[0]
+	case len(x.Slots) > 0:
+		return x.Slots[0].Member
+	}
+	return ""
+}
+
+// owedBoots returns the records of all members whose boots have left the work k owed.
+func owedBoots(t *kv.Tx, j *orrerypb.JobState, k work.Key) []*orrerypb.Undone {
+	return undoneWithPrefix(t, j, WorkKey(k)+bootMark)
+}
+
+// BootLeftBy returns the record of a boot that names the execution x, or nil.
+func BootLeftBy(t *kv.Tx, j *orrerypb.JobState, x *orrerypb.ExecutionRecord) *orrerypb.Undone {
+	for _, u := range append(owedBoots(t, j, work.KeyOf(x)), sharedRecords(t, j)...) {
+		if IsOfBoot(u) && u.Execution == x.Id {
+			return u
+		}
+	}
+	return nil
+}
+
+// runsOnMemberOf reports whether x does the job's regular work on the member of u, for which [IsOfBoot] is true. Owed
+// work also needs the same date.
 func runsOnMemberOf(x *orrerypb.ExecutionRecord, u *orrerypb.Undone) bool {
-	isMember := func(member string) bool { return bootSubject(member) == u.Subject }
-	hasSlot := slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool { return isMember(slot.Member) })
-	return x.Subject == 0 && (hasSlot || (x.Outcome == 0 && slices.ContainsFunc(x.Members, isMember)))
+	if x.Subject != 0 || (u.Owed && x.Date != u.Date) {
+		return false
+	}
+	hasSlot := slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool { return slot.Member == u.Member })
+	return hasSlot || (x.Outcome == 0 && slices.Contains(x.Members, u.Member))
 }

@@ -81,18 +81,19 @@ func OwnUndone(t *kv.Tx, j *orrerypb.JobState, k work.Key) (found *orrerypb.Undo
 }
 
 // WorkKeyOf returns the key of an undone record within its job: its [WorkKey] if the work is owed, and otherwise the
-// key of the shared record for misses, for failures, or for the failed boots of one member.
+// key of the shared record for misses or for failures. The key of a boot's record also stands for its member.
 func WorkKeyOf(u *orrerypb.Undone) string {
+	if IsOfBoot(u) {
+		return pick.If(u.Owed, WorkKey(work.KeyOf(u)), sharedFailure) + bootSuffix(u)
+	}
 	if u.Owed {
 		return WorkKey(work.KeyOf(u))
-	}
-	if IsOfBoot(u) {
-		return sharedFailure + records.Number(u.Subject)
 	}
 	return pick.If(u.Missed, SharedMiss, sharedFailure)
 }
 
-// sharedRecords returns the records of a job for work that is not owed: those for failures, and then that for misses.
+// sharedRecords returns the records of a job for work that is not owed: those for failures and boots, and then that
+// for misses.
 func sharedRecords(t *kv.Tx, j *orrerypb.JobState) []*orrerypb.Undone {
 	all := undoneWithPrefix(t, j, sharedFailure)
 	if u := load.Undone(t, j.Uid, SharedMiss); u != nil {

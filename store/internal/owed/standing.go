@@ -136,7 +136,8 @@ func (all Standings) Doing(uid uint64, u *orrerypb.Undone) uint64 {
 func (all Standings) HasOpenTwin(uid uint64, u *orrerypb.Undone) bool {
 	l, ok := all.lookUp(uid)
 	return ok && l.firstOpen(u.Date, func(open *orrerypb.ExecutionRecord) bool {
-		return open.Repairs == 0 && l.Sees(open.Scope) && work.KeyOf(open) == work.KeyOf(u)
+		isTwin := work.KeyOf(open) == work.KeyOf(u) && (!IsOfBoot(u) || runsOnMemberOf(open, u))
+		return open.Repairs == 0 && l.Sees(open.Scope) && isTwin
 	}) != nil
 }
 

@@ -165,7 +165,7 @@ func (l *lookup) undoneFor(run *txn.Execution) *orrerypb.ExecutionRecord {
 	slices.SortStableFunc(near, func(a, b *orrerypb.Undone) int { return cmp.Compare(a.AtNs, b.AtNs) })
 	for _, u := range slices.Backward(near) {
 		isMeant := u.Date == run.Date && u.Occurrence == 0 && (u.Subject == run.Subject || hasSameInput(run, input, u))
-		if !isMeant || u.Reason == work.ReasonOutdated || !l.Sees(u.Scope) {
+		if !isMeant || IsOfBoot(u) || u.Reason == work.ReasonOutdated || !l.Sees(u.Scope) {
 			continue
 		}
 		if old := load.Execution(l.KV, u.Execution); old != nil {

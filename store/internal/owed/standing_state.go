@@ -159,6 +159,11 @@ func (l *lookup) comingFromUpstream(x *orrerypb.ExecutionRecord) uint64 {
 // recordOf returns the undone record for the work of x, or nil. The record may name a later execution.
 func (l *lookup) recordOf(x *orrerypb.ExecutionRecord) *orrerypb.Undone {
 	if x.Owed {
+		for _, u := range owedBoots(l.KV, l.job, work.KeyOf(x)) {
+			if u.Execution == x.Id || (orrery.CauseKind(x.Cause) == orrery.CauseBoot && runsOnMemberOf(x, u)) {
+				return u
+			}
+		}
 		return load.Undone(l.KV, l.job.Uid, WorkKey(work.KeyOf(x)))
 	}
 	var found *orrerypb.Undone
@@ -182,6 +187,9 @@ func (l *lookup) hasFailedBooking(x *orrerypb.ExecutionRecord) bool {
 
 // wouldDo reports whether a success of x would do the owed work u.
 func (l *lookup) wouldDo(x *txn.Execution, u *orrerypb.Undone) bool {
+	if IsOfBoot(u) {
+		return runsOnMemberOf(x.ExecutionRecord, u)
+	}
 	if work.KeyOf(x).Covers(work.KeyOf(u)) {
 		return true
 	}

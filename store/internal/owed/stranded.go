@@ -165,6 +165,7 @@ func addStrandedRecord(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	u.Behind = x.Id
 	u.Execution = 0
 	u.Input = 0
+	u.Member = ""
 	u.Reason = ""
 	u.Missed = true
 	u.Chained = true

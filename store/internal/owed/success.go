@@ -103,7 +103,7 @@ func retriesOtherWork(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 // would see. The values of the chain's first run must agree too, unless x is such a run, or u is for a booking.
 func hasSameInput(x *txn.Execution, input uint64, u *orrerypb.Undone) bool {
 	switch {
-	case x.Date != u.Date, u.Occurrence != 0 && u.Occurrence != x.Occurrence, x.PartOfList:
+	case x.Date != u.Date, u.Occurrence != 0 && u.Occurrence != x.Occurrence, x.PartOfList, IsOfBoot(u):
 		return false
 	case u.Subject == x.Subject:
 		return input == u.Input || u.Behind != 0

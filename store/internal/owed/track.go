@@ -113,15 +113,13 @@ func newRecord(tx *txn.Tx, j *txn.Job, x *txn.Execution) *orrerypb.Undone {
 		AtNs:       tx.At,
 		Reason:     x.Reason,
 		Booking:    facts.BookingKeyOf(x.ExecutionRecord),
+		Member:     bootedMember(tx, x),
 	}
 	if u.Missed {
 		u.SinceNs = min(cmp.Or(x.DueNs, x.CreatedNs), tx.At)
 	}
 	if tx.Has(feature.Work) && !isForSomeMembers(x) { // equal values do not make that the work of all members
 		u.Input = inputOf(x)
-	}
-	if hasFailedAtBoot(tx, x) {
-		u.Subject = bootSubject(x.Slots[0].Member)
 	}
 	if x.Subject == 0 {
 		return u
@@ -185,9 +183,7 @@ func advanceRecord(tx *txn.Tx, j *txn.Job, x *txn.Execution, former *orrerypb.Un
 	u.Missed = u.Missed && former.Missed
 	u.SinceNs = former.SinceNs
 	u.Booking = former.Booking
-	if IsOfBoot(former) && !u.Owed {
-		u.Subject = former.Subject
-	}
+	u.Member = former.Member
 	isCorrected := tx.Has(feature.Work) && work.HasStarted(x.ExecutionRecord) && x.SharedGiven == nil && !u.Chained
 	if !isCorrected || u.Values == nil {
 		u.Values = cmp.Or(former.Values, u.Values)
@@ -212,6 +208,7 @@ func affectedRecords(tx *txn.Tx, j *txn.Job, x *txn.Execution) (near []*orrerypb
 	}
 	for _, key := range slices.Compact([]work.Key{own, ofAnyChain, own.OfDate()}) {
 		add(key)
+		near = append(near, owedBoots(tx.KV, j.JobState, key)...)
 	}
 	near = append(near, sharedRecords(tx.KV, j.JobState)...)
 	if other := correctedSubject(x); other != x.Subject {
