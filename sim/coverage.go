@@ -55,6 +55,7 @@ const (
 	probeDateRead       = "read-date-undone"
 	probeBackfillUndone = "backfill-left-undone"
 	probeRepairYielded  = "repair-taken-over"
+	probeDueYielded     = "due-time-taken-over"
 	probeCatchUpYielded = "catch-up-taken-over"
 	probePartlyMadeUp   = "catch-up-partly-done"
 	probeTakenOver      = "retry-taken-over"
@@ -122,6 +123,7 @@ var ownProbes = orrery.Probes{
 	{Name: probeBackfillUndone, Component: "cluster", Marks: "a cancelled run of a backfill stayed owed"},
 	{Name: probeTakenOver, Component: "cluster", Marks: "a manual run took over from an automatic retry"},
 	{Name: probeRepairYielded, Component: "cluster", Marks: "a manual run took over from a waiting repair"},
+	{Name: probeDueYielded, Component: "cluster", Marks: "a manual run replaced a due time that waited for a member"},
 	{Name: probeCatchUpYielded, Component: "cluster", Marks: "a manual run made up for a catch-up"},
 	{Name: probePartlyMadeUp, Component: "cluster", Marks: "a partly failed manual run made up for a catch-up"},
 	{Name: probeRepeatStopped, Component: "cluster", Marks: "a repair that had begun left out what had succeeded late"},
@@ -244,6 +246,8 @@ func (w *World) checkRepeatProbes(x *orrerypb.ExecutionRecord) {
 		}
 	}
 	switch {
+	case x.TakenOverBy > x.Id && x.Repairs == 0:
+		w.probe(probeDueYielded)
 	case x.TakenOverBy > x.Id:
 		w.probe(probeRepairYielded)
 	case x.TakenOverBy != 0:

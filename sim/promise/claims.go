@@ -97,7 +97,7 @@ type taker struct {
 
 // Besides the number of a slot, a taker can have these.
 const (
-	beforeSlots = -1 // the whole of a repair that has no slots yet
+	beforeSlots = -1 // the whole of a repair or a due time that has no slots yet
 	anySlot     = -2 // the execution's record is gone
 )
 
@@ -120,7 +120,8 @@ func (r *reader) takerOf(x *execution) (y *execution) {
 	if x.cause == orrery.CauseCatchUp && x.reason == orrery.ReasonReplaced && sameCommand(x.created, x.closed) {
 		return r.runByHandFor(x)
 	}
-	if x.cause == orrery.CauseRepair && len(x.attempts) == 0 {
+	mayYieldAsWhole := x.cause == orrery.CauseRepair || x.cause == orrery.CauseScheduled || x.cause == orrery.CauseCatchUp
+	if mayYieldAsWhole && len(x.attempts) == 0 {
 		return r.claimedTaker(x, beforeSlots)
 	}
 	if r.commit.takers == nil || x.version == nil || x.fansOut() {

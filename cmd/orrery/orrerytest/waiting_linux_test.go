@@ -260,11 +260,12 @@ func TestABackfillOfSeveralJobsLeavesOutOnlyWhatWaits_long(t *testing.T) {
 	s.until("job backfill mail -o json", `"total": 2`, `"succeeded": 2`)
 }
 
-func TestAManualRunAsksAboutADueTimeThatWaitsForAMember_long(t *testing.T) {
+func TestAManualRunReplacesADueTimeThatWaitsForAMember_long(t *testing.T) {
 	s := newSession(t)
 	daily := dailyDueSoon()
 	s.apply(`{name: dump, ` + daily + `, tags: {host: away}, command: "true"}`)
 	waiting := s.latest("dump", "queued")
 	s.until("execution list dump", "catch_up")
-	s.do("job run dump", "Execution "+waiting+" is doing the same work, and has not ended, so both would run")
+	s.neverSays("job run dump", "both would run")
+	s.do("execution why "+waiting, "has taken over its work")
 }

@@ -12,6 +12,7 @@ func (s *Scheduler) takeOverRetries(r *Run, open []*Run) {
 		return
 	}
 	older := where(open, r.repeats)
+	s.takeOverDueTime(r, open)
 	for _, old := range slices.Backward(older) {
 		if old.Phase < Started && (old.isUnlimited() || slices.ContainsFunc(old.plannedNames(), r.plans)) {
 			old.yieldedTo = r
@@ -22,6 +23,22 @@ func (s *Scheduler) takeOverRetries(r *Run, open []*Run) {
 	}
 	for _, old := range older {
 		s.takeOverParts(r, old)
+	}
+}
+
+// takeOverDueTime skips the latest due time among some open runs that only lacks a member, if the manual run r does
+// its work.
+func (s *Scheduler) takeOverDueTime(r *Run, open []*Run) {
+	waiting := where(open, func(o *Run) bool {
+		return o.hasDueTime() && o.Phase == Ready && o.Def.Scope == r.Def.Scope && r.does(o)
+	})
+	if r.Cause != Manual || waiting == nil {
+		return
+	}
+	old := waiting[len(waiting)-1]
+	old.yieldedTo = r
+	if !s.recalling {
+		s.close(old, Skipped, "replaced")
 	}
 }
 

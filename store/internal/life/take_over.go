@@ -11,10 +11,19 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
+// takeOverDueTime skips a due time that waits for a member, if x, which has just been admitted, does its work.
+func takeOverDueTime(tx *txn.Tx, x *txn.Execution) {
+	if old := owed.ReplacedDueTime(tx, x); old != nil {
+		old.TakenOverBy = x.Id
+		Skip(tx, old, orrery.ReasonReplaced, x.Id)
+	}
+}
+
 // takeOverRetries ends the retries that would repeat the work of x, which has just been admitted. A repair that has not
 // started is skipped. A slot that waits for an automatic retry ends as its last attempt did, and a running attempt is
-// the last of its slot.
+// the last of its slot. A due time that waits for a member would repeat the work too, and goes first.
 func takeOverRetries(tx *txn.Tx, x *txn.Execution) {
+	takeOverDueTime(tx, x)
 	rivals := owed.RetryingSameWork(tx, x)
 	if len(rivals) == 0 || tx.Knob("retry-beside-manual") {
 		return

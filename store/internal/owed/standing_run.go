@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -29,7 +30,10 @@ func (all Standings) OfRun(uid uint64, command *orrerypb.Manual) *orrerypb.Stand
 		Cause: uint32(orrery.CauseManual), Date: command.Date, OwnDate: command.OwnDate, Given: command.Values,
 	}}
 	run.Subject = subjectOf(run)
-	isAtIt := func(x *orrerypb.ExecutionRecord) bool { return l.isRetrying(x, run) }
+	replacesDueTime := len(command.Items) == 0 && l.State.Has(feature.RunsByHand)
+	isAtIt := func(x *orrerypb.ExecutionRecord) bool {
+		return l.isRetrying(x, run) && !(replacesDueTime && isDueWithoutMember(x))
+	}
 	if open := l.firstOpen(run.Date, isAtIt); open != nil {
 		takesOver := mayRetry(l.withDefinition(open)) && (hasFailedSlot(open) || !facts.HasSlots(open))
 		if len(command.Items) > 0 && open.Progress == nil && facts.HasSlots(open) {

@@ -1,6 +1,8 @@
 package owed
 
 import (
+	"slices"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
@@ -33,6 +35,38 @@ func RetryingSameWork(tx *txn.Tx, x *txn.Execution) (all []*txn.Execution) {
 		}
 	}
 	return all
+}
+
+// ReplacedDueTime returns the latest execution for a due time that only waits for a member, and whose work the new
+// manual execution x does. It returns nil if there is none. As after a pause, one run makes up for one due time.
+func ReplacedDueTime(tx *txn.Tx, x *txn.Execution) (latest *txn.Execution) {
+	if tx.Job(x.Uid).Open < 2 || orrery.CauseKind(x.Cause) != orrery.CauseManual || !tx.Has(feature.RunsByHand) {
+		return nil
+	}
+	for _, id := range slices.Sorted(slices.Values(firstOpenIDs(tx.KV, x.Uid))) {
+		if lacksDueTime(tx, id) {
+			continue
+		}
+		old := tx.Execution(id)
+		if isDueWithoutMember(old.ExecutionRecord) && old.Scope == x.Scope && work.KeyOf(x).Covers(work.KeyOf(old)) {
+			latest = old
+		}
+	}
+	return latest
+}
+
+// lacksDueTime reports, without decoding it, that an open execution has no due time. See [onlyWaits] for the reason.
+func lacksDueTime(tx *txn.Tx, id uint64) bool {
+	if x, isLoaded := tx.Executions[id]; isLoaded {
+		return x.DueNs == 0
+	}
+	record, _ := tx.KV.Get(records.Executions.Key(id))
+	return !peek.HasAny(record, field.ExecutionDue)
+}
+
+// isDueWithoutMember reports whether an execution for a due time has its turn, and has no member yet.
+func isDueWithoutMember(x *orrerypb.ExecutionRecord) bool {
+	return work.IsForDueTime(x) && x.Ready && !facts.HasSlots(x)
 }
 
 // onlyWaits reports, without decoding it, that an open execution has no slots and is no repair, so that [mayRetry] is

@@ -1,0 +1,54 @@
+package store
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// skippedFor returns the executions that were skipped for a reason.
+func (s *script) skippedFor(reason orrery.Reason) (ids []uint64) {
+	for id := uint64(1); id <= s.state.Meta().LastExecution; id++ {
+		if x := s.wholeExecution(id); x.Outcome == uint32(orrery.OutcomeSkipped) && x.Reason == string(reason) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// skipStory is a story for [script.tell], and the executions that it skips.
+type skipStory struct {
+	story   string
+	skipped []uint64
+}
+
+func tellSkips(t *testing.T, reason orrery.Reason, stories map[string]skipStory) {
+	for name, c := range stories {
+		t.Run(name, func(t *testing.T) {
+			s := scripted(t)
+			s.tell(t, c.story)
+			if got := s.skippedFor(reason); !slices.Equal(got, c.skipped) {
+				t.Errorf("skipped as %s: got %v, want %v", reason, got, c.skipped)
+			}
+		})
+	}
+}
+
+func TestAManualRunReplacesADueTimeThatWaitsForAMember(t *testing.T) {
+	due := func(options string) string {
+		return "put a next=10s params=c:all " + options + "; at 10s; fire a fires=10s next=20s date=1;"
+	}
+	tellSkips(t, orrery.ReasonReplaced, map[string]skipStory{
+		"at once":                     {due("") + "run a date=1; work 2 ok; =", []uint64{1}},
+		"in a queue":                  {due("overlap=queue") + "run a date=1; work 2 ok; =", []uint64{1}},
+		"after its miss":              {due("") + "at 19s; assign 1; run a date=1; work 2 ok; =", []uint64{1}},
+		"only the latest":             {due("") + "at 20s; fire a fires=20s next=30s date=1; run a date=1", []uint64{2}},
+		"an owed date stays":          {due("for_date=previous") + "run a date=1; cancel 2; = a missed day=1 retry=1", []uint64{1}},
+		"not another date":            {due("") + "run a date=2 own", nil},
+		"not other values":            {due("") + "run a date=1 p=c:acme", nil},
+		"not with some items":         {due("each=x,y") + "run a date=1 items=x", nil},
+		"not once it started":         {due("") + "assign 1 on=m1; run a date=1", nil},
+		"not if it is itself skipped": {due("overlap=skip") + "run a date=1", nil},
+	})
+}
