@@ -57,6 +57,7 @@ const (
 	probeRepairYielded  = "repair-taken-over"
 	probeDueYielded     = "due-time-taken-over"
 	probeCatchUpYielded = "catch-up-taken-over"
+	probeManualSpared   = "manual-run-withdrawn"
 	probePartlyMadeUp   = "catch-up-partly-done"
 	probeTakenOver      = "retry-taken-over"
 	probeRepeatStopped  = "late-success-spared"
@@ -126,6 +127,7 @@ var ownProbes = orrery.Probes{
 	{Name: probeDueYielded, Component: "cluster", Marks: "a manual run replaced a due time that waited for a member"},
 	{Name: probeCatchUpYielded, Component: "cluster", Marks: "a manual run made up for a catch-up"},
 	{Name: probePartlyMadeUp, Component: "cluster", Marks: "a partly failed manual run made up for a catch-up"},
+	{Name: probeManualSpared, Component: "cluster", Marks: "the success of a lost attempt withdrew a manual run"},
 	{Name: probeRepeatStopped, Component: "cluster", Marks: "a repair that had begun left out what had succeeded late"},
 	{Name: probeAdopted, Component: "cluster", Marks: "work that another chain had done was marked as done"},
 	{Name: probeOutdated, Component: "cluster", Marks: "a repair left the success of a later job listed as undone"},
@@ -192,7 +194,8 @@ func (w *World) checkCommandProbes(c *promise.Commit) {
 		case e.GetKind() == store.EventMissed && orrery.Reason(e.GetReason()) == orrery.ReasonOverlap:
 			w.probe(probeDropReported)
 		case e.GetKind() == store.EventExecutionClosed && !isRoutine,
-			e.GetKind() == store.EventSkipped && orrery.Reason(e.GetReason()) == orrery.ReasonReplaced:
+			e.GetKind() == store.EventSkipped && orrery.Reason(e.GetReason()) == orrery.ReasonReplaced,
+			e.GetKind() == store.EventSkipped && orrery.Reason(e.GetReason()) == orrery.ReasonResumed:
 			if x := w.storedExecution(e.GetExecution()); x != nil {
 				w.checkWorkProbes(x)
 				w.checkRepeatProbes(x)
@@ -246,6 +249,8 @@ func (w *World) checkRepeatProbes(x *orrerypb.ExecutionRecord) {
 		}
 	}
 	switch {
+	case orrery.Reason(x.Reason) == orrery.ReasonResumed && x.Repairs == 0:
+		w.probe(probeManualSpared)
 	case x.TakenOverBy > x.Id && x.Repairs == 0:
 		w.probe(probeDueYielded)
 	case x.TakenOverBy > x.Id:

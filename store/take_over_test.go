@@ -52,3 +52,22 @@ func TestAManualRunReplacesADueTimeThatWaitsForAMember(t *testing.T) {
 		"not if it is itself skipped": {due("overlap=skip") + "run a date=1", nil},
 	})
 }
+
+func TestALateSuccessWithdrawsAManualRun(t *testing.T) {
+	lost := func(options string) string {
+		return "put a params=c:all " + options + "; put b needs=a; run a date=1; assign 1 on=m1; lost 1;"
+	}
+	const items = "put a each=x,y; run a date=1; assign 1 on=m1; assign 1 slot=1 n=1 on=m2; done 1 ok slot=1; lost 1 slot=0;"
+	tellSkips(t, orrery.ReasonResumed, map[string]skipStory{
+		"after the end":            {lost("") + "run a date=1; done 1 ok; chain 1 b; work 3 ok; =", []uint64{2}},
+		"before a retry":           {lost("retries=1") + "run a date=1; done 1 ok; chain 1 b; work 3 ok; =", []uint64{2}},
+		"only one":                 {lost("overlap=queue") + "run a date=1; run a date=1; done 1 ok; work 3 ok", []uint64{2}},
+		"with its values":          {"put a params=c:all; run a date=1 p=c:x; assign 1 on=m1; lost 1; run a date=1 p=c:x; done 1 ok; =", []uint64{2}},
+		"for an item":              {items + "run a date=1 items=x; done 1 ok slot=0; =", []uint64{2}},
+		"not for a longer list":    {items + "put a each=x,y,z; run a date=1; done 1 ok slot=0", nil},
+		"not after a failure":      {lost("") + "run a date=1; done 1 fail", nil},
+		"not other values":         {lost("") + "run a date=1 p=c:acme; done 1 ok", nil},
+		"not once it started":      {lost("") + "run a date=1; assign 2 on=m2; done 1 ok", nil},
+		"not from before the loss": {"put a; run a date=1; assign 1 on=m1; run a date=1; lost 1; done 1 ok", nil},
+	})
+}

@@ -98,7 +98,7 @@ const (
 	ReasonNoPing        Reason = "no_ping"      // a job elsewhere did not report a run in time
 	ReasonPiledUp       Reason = "piled_up"     // too many runs of the job were waiting already
 	ReasonElsewhere     Reason = "elsewhere"    // the cluster cannot start it, as the job runs elsewhere
-	ReasonResumed       Reason = "resumed"      // a repair was withdrawn, as the lost execution has continued
+	ReasonResumed       Reason = "resumed"      // a repair or manual run was withdrawn, as the lost execution has continued
 	ReasonIncomplete    Reason = "incomplete"   // none of its own items failed, but others of its run are not done
 	ReasonRejected      Reason = "rejected"     // a person refused the approval
 	ReasonUnapproved    Reason = "unapproved"   // nobody approved it in time

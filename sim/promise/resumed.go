@@ -101,20 +101,31 @@ func (j *job) withFormerEnds() []*execution {
 	return slices.Concat(j.executions, j.formerEnds)
 }
 
-// gaveWay reports whether an execution has ended as a repair that was withdrawn.
+// gaveWay reports whether an execution has ended as a repair or a manual run that was withdrawn.
 func (x *execution) gaveWay() bool { return x.reason == orrery.ReasonResumed }
 
 // checkWithdrawn checks that a withdrawn repair has not run, and that its original was reopened at that moment.
+// For a manual run, a lost attempt for the same date must have succeeded at that moment.
 func (t *checker) checkWithdrawn(x *execution) {
 	if x.repairs == nil && t.Opening != nil {
 		return // its original is not known
 	}
 	t.checks++
-	if x.repairs == nil || x.outcome != orrery.OutcomeSkipped || len(t.ledger().processes[x.id]) > 0 ||
-		!slices.ContainsFunc(x.repairs.formerEnds, func(end *execution) bool { return end.reopened.at == x.closed.at }) {
+	hasContinued := x.repairs != nil &&
+		slices.ContainsFunc(x.repairs.formerEnds, func(end *execution) bool { return end.reopened.at == x.closed.at })
+	if x.cause == orrery.CauseManual {
+		hasContinued = slices.ContainsFunc(x.job.executions, x.followsLateSuccessOf)
+	}
+	if !hasContinued || x.outcome != orrery.OutcomeSkipped || len(t.ledger().processes[x.id]) > 0 {
 		t.violation(x.closed.at, "execution %d of %s was withdrawn at %s, but had run, or no original has continued",
 			x.id, x.job.name, moment(x.closed.at))
 	}
+}
+
+// followsLateSuccessOf reports whether x has ended just as a lost attempt of old was resumed, and old has succeeded.
+func (x *execution) followsLateSuccessOf(old *execution) bool {
+	isResumed := func(a *attempt) bool { return a.resumed.happened() && a.resumed.at == x.closed.at }
+	return old.day == x.day && old.outcome == orrery.OutcomeSucceeded && slices.ContainsFunc(old.attempts, isResumed)
 }
 
 // firstPermitted returns when the overlap policy first let an execution start, even if that was taken back.

@@ -88,7 +88,7 @@ var whyCases = []whyCase{
 		"resumed",
 		"job a at 20s takes 5s on x=y delivery at-least-once\nat 22s partition m2 | rest for 70s\nat 75s repair a",
 		2,
-		"It was skipped because the member reconnected and reported the lost execution that this one was to repair. It is a repair of execution 1.",
+		"It was skipped because the member reconnected and reported the lost execution that this one was to repeat. It is a repair of execution 1.",
 	},
 	{
 		"max_parallel",

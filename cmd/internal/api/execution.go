@@ -389,7 +389,7 @@ var reasons = map[orrery.Reason]string{
 	orrery.ReasonStartFailed:   "its process could not be started",
 	orrery.ReasonOver:          "its job had expired or completed",
 	orrery.ReasonRestored:      "an earlier state was restored or recovered, and it may have run before that",
-	orrery.ReasonResumed:       "the member reconnected and reported the lost execution that this one was to repair",
+	orrery.ReasonResumed:       "the member reconnected and reported the lost execution that this one was to repeat",
 	orrery.ReasonNoPing:        "no ping arrived in time",
 	reasonStopAfter:            "too many others had failed",
 	orrery.ReasonElsewhere:     "its job runs elsewhere, so the cluster cannot start it",

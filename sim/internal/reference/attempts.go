@@ -27,6 +27,7 @@ type Part struct {
 	final                      bool   // and had ended it, so no other follows
 	provisional                bool   // its latest attempt is lost, and its member has not reported on it
 	retriedBefore              bool   // retried, before that loss
+	runsAtLoss                 int    // how many runs there were at that loss; 0 once the attempt is known to run on
 	former                     string // the member of the attempt before
 	result                     Result
 	outcome                    Outcome
@@ -228,6 +229,7 @@ func (s *Scheduler) Report(p *Part, result Result) error {
 			r.Job.trouble.succeeded(s.Now-p.assigned, result.Took)
 		}
 		s.endPart(p, Succeeded, "")
+		s.withdrawManualRun(p)
 		return err
 	case result.Reason == "start_deadline":
 		s.reportMissed(r)

@@ -186,6 +186,7 @@ func (s *Scheduler) RecallAttemptEnd(p *Part, outcome Outcome, result Result) {
 	p.result = result
 	p.outcome = outcome
 	p.reason = reason
+	p.runsAtLoss = len(s.Runs)
 	p.retried = p.retried || outcome != Succeeded
 }
 

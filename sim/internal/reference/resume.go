@@ -20,6 +20,7 @@ func (s *Scheduler) Lose(p *Part, reason string) error {
 	err := s.Report(p, Result{Reason: reason})
 	p.provisional = true
 	p.retriedBefore = retried
+	p.runsAtLoss = len(s.Runs)
 	return err
 }
 
@@ -114,7 +115,39 @@ func (s *Scheduler) leaveOutOfRepair(p *Part, result Result) {
 	}
 }
 
-// withdrawn reports whether a run is a repair that has given way to its original.
+// withdrawManualRun follows the success of a part. If its member has come back with that result, and its run has now
+// succeeded, the oldest manual run that was created since the loss to do the same work is skipped, unless it has begun.
+func (s *Scheduler) withdrawManualRun(p *Part) {
+	old := p.Run
+	if !p.resumed || p.runsAtLoss == 0 || old.Outcome != Succeeded || old.Cause == Booted || s.CoarseWork {
+		return
+	}
+	for _, r := range old.Job.open {
+		if r.Cause == Manual && r.number >= p.runsAtLoss && !r.hadAttempt() && r.isForWorkOf(old) && old.hasDonePartsOf(r) {
+			for _, o := range r.Parts {
+				o.State = Ended
+			}
+			s.close(r, Skipped, "resumed")
+			return
+		}
+	}
+}
+
+// hasDonePartsOf reports whether the success old has done each item or member that r would run for the same work.
+func (old *Run) hasDonePartsOf(r *Run) bool {
+	switch {
+	case !old.FansOut():
+		return true
+	case r.isUnlimited():
+		return old.tree.root.only == nil
+	}
+	return !slices.ContainsFunc(r.plannedNames(), func(name string) bool {
+		row := old.rowNamed(name)
+		return row == nil || !row.succeeded()
+	})
+}
+
+// withdrawn reports whether a run has given way to the lost run that it was to repeat.
 func (r *Run) withdrawn() bool { return r.Reason == "resumed" }
 
 // Decides reports whether a result with that reason says more about an attempt than that it is lost.
@@ -189,6 +222,9 @@ func (s *Scheduler) outdated(r *Run) bool {
 func (s *Scheduler) ReclaimTurn(r *Run) {
 	excess := -r.freeTurns()
 	for _, p := range slices.Backward(r.Parts) {
+		if p.State == Running {
+			p.runsAtLoss = 0
+		}
 		if r.FansOut() && excess > 0 && p.State == Idle && (p.N == 0 || p.passed) {
 			p.State = Pending
 			excess--

@@ -68,8 +68,12 @@ func (r *Run) mayYield() bool {
 // repeats reports whether r does the same work as old, an open run that was created before the chain of r began. For
 // example, old waits for a retry, and a person starts r with the same date and values.
 func (r *Run) repeats(old *Run) bool {
-	if old.number >= r.tree.root.number || !old.mayYield() || old.Date != r.Date ||
-		old.Def.Scope != r.Def.Scope || old.FansOut() != r.FansOut() || old.hasItems() != r.hasItems() {
+	return old.number < r.tree.root.number && old.mayYield() && r.isForWorkOf(old)
+}
+
+// isForWorkOf reports whether r, which a person has asked for, does the work of old, or of its items of the same names.
+func (r *Run) isForWorkOf(old *Run) bool {
+	if old.Date != r.Date || old.Def.Scope != r.Def.Scope || old.FansOut() != r.FansOut() || old.hasItems() != r.hasItems() {
 		return false
 	}
 	u := undone{run: old, date: old.Date, owed: true, input: old.input()}

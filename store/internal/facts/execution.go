@@ -62,8 +62,8 @@ func IsHeld(x *orrerypb.ExecutionRecord) bool {
 // attempt. The result stays true after the execution has closed a second time.
 func IsReopened(x *orrerypb.ExecutionRecord) bool { return x.FormerOutcome != 0 }
 
-// IsWithdrawn reports whether an execution is a repair that was ended because a lost attempt of its original was
-// resumed.
+// IsWithdrawn reports whether an execution is a repair or a manual run that was ended because the lost attempt that it
+// was to repeat was resumed.
 func IsWithdrawn(x *orrerypb.ExecutionRecord) bool { return x.Reason == string(orrery.ReasonResumed) }
 
 // SameWork reports whether two executions of a job have the same [work.Key].

@@ -1,9 +1,11 @@
 package life
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/owed"
@@ -58,6 +60,18 @@ func takeOverSlots(tx *txn.Tx, x, old *txn.Execution, runs parts) {
 	}
 }
 
+// NeedlessManualRun returns the manual execution that a person has started in the place of x, or nil. x has succeeded
+// with an attempt that was declared lost at lostNs. The manual execution has not started, and would do nothing that x has
+// not done. Only one is returned: a person who starts a job twice wants a second run.
+func NeedlessManualRun(tx *txn.Tx, x *txn.Execution, lostNs int64) *txn.Execution {
+	for _, manual := range owed.MeantToRepeat(tx, x, lostNs) {
+		if !x.FansOut() || partsOf(tx, manual).areDoneBy(x) {
+			return manual
+		}
+	}
+	return nil
+}
+
 // parts is a set of items or members. nil stands for all the members that a job chooses.
 type parts map[string]bool
 
@@ -85,4 +99,16 @@ func (p parts) sharesAny(other parts) bool {
 		shares = shares || other[name]
 	}
 	return shares
+}
+
+// areDoneBy reports whether x, a fan-out that has succeeded, has done all the parts.
+func (p parts) areDoneBy(x *txn.Execution) bool {
+	if p == nil {
+		return !x.PartOfList
+	}
+	left := maps.Clone(p)
+	for _, row := range items.Filter(items.Rows(x.ExecutionRecord), items.State.GoesOn) {
+		delete(left, row.Text)
+	}
+	return len(left) == 0
 }

@@ -88,7 +88,7 @@ func mayRetry(x *txn.Execution) bool {
 	return x.Def.Job.Retry.Max > 0 && x.Cancelling == "" && orrery.CauseKind(x.Cause) != orrery.CauseBoot
 }
 
-// doesSameWork reports whether x, which a person has asked for, does the work of the open execution old. If they have
+// doesSameWork reports whether x, which a person has asked for, does the work of the older execution old. If they have
 // items, that applies to the items of the same name.
 func doesSameWork(tx *txn.Tx, x, old *txn.Execution) bool {
 	switch {
@@ -100,6 +100,22 @@ func doesSameWork(tx *txn.Tx, x, old *txn.Execution) bool {
 		return sharesItems(x, old, asOwedRecord(tx.KV, old), true)
 	}
 	return work.KeyOf(x).Covers(work.KeyOf(old)) || hasSameInput(x, inputOf(x), asOwedRecord(tx.KV, old))
+}
+
+// MeantToRepeat returns the manual executions that have not started, do the same work as x, and were created after an
+// attempt of x was lost at lostNs. The oldest comes first.
+func MeantToRepeat(tx *txn.Tx, x *txn.Execution, lostNs int64) (all []*txn.Execution) {
+	if orrery.CauseKind(x.Cause) == orrery.CauseBoot || !tx.Has(feature.TakenRetries) {
+		return nil
+	}
+	for _, id := range slices.Sorted(slices.Values(firstOpenIDs(tx.KV, x.Uid))) {
+		manual := tx.Execution(id)
+		isMeant := orrery.CauseKind(manual.Cause) == orrery.CauseManual && manual.CreatedNs > lostNs
+		if isMeant && !work.HasStarted(manual.ExecutionRecord) && doesSameWork(tx, manual, x) {
+			all = append(all, manual)
+		}
+	}
+	return all
 }
 
 // YieldsRetry reports whether a slot of old has an automatic retry left, and gives it up for a new run of the same work.

@@ -168,7 +168,7 @@ func refuseRepair(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) *orrer
 	case facts.IsWithdrawn(x.ExecutionRecord) && command.Booking == "":
 		return apply.Refuse(orrery.Conflict,
 			"execution %d was withdrawn, because execution %d has continued; use that one",
-			x.Id, x.Repairs)
+			x.Id, cmp.Or(x.Repairs, x.Blocker))
 	case x.RepairedBy != 0:
 		return apply.Refuse(orrery.Conflict, "execution %d was already repaired by execution %d", x.Id, x.RepairedBy)
 	case command.Done:

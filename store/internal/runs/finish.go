@@ -34,7 +34,7 @@ func finish(tx *txn.Tx, command *orrerypb.Finish) *orrerypb.Answer {
 	answer := apply.Unchanged()
 	// Resume all lost attempts before ending any. Otherwise an execution with several late results would reopen and
 	// close once for each result.
-	resumeForResults(tx, command.Items)
+	lostNs := resumeForResults(tx, command.Items)
 	for _, item := range command.Items {
 		x, i, attempt := findAttempt(tx, item.Attempt)
 		if attempt == nil || !isOwnResult(tx, item, attempt) {
@@ -49,6 +49,9 @@ func finish(tx *txn.Tx, command *orrerypb.Finish) *orrerypb.Answer {
 			answer.Changed = true
 		case attempt.Outcome == uint32(orrery.OutcomeNone):
 			endAttempt(tx, x, i, attempt, item.Result)
+			if at, wasLost := lostNs[attempt.Fence]; wasLost {
+				withdrawManualRun(tx, x, at)
+			}
 			answer.Changed = true
 		case attempt.Outcome == uint32(orrery.OutcomeLost) && attempt.Result == nil:
 			attachLateResult(tx, x, i, attempt, item.Result)

@@ -24,7 +24,7 @@ import (
 // A user may request the repair of a lost execution, which then turns out to have succeeded or to be still running. If
 // the repair has not started, the work need not run twice. The repair is withdrawn: it closes as skipped, and the
 // original takes its place in the chain and the booking again. A repair that has other items to run stays, and only
-// leaves out the item that has succeeded.
+// leaves out the item that has succeeded. A manual run of the same work is withdrawn like a repair, but only by a success.
 
 // repairGivesWay reports whether a lost attempt may be resumed without doubling the work of a repair (a user's retry).
 // That holds if the execution has no repair. It also holds if the repair can be withdrawn: it has not started, has the
@@ -63,11 +63,27 @@ func withdrawRepair(tx *txn.Tx, repair, original *txn.Execution) {
 	if key, b := bookings.OfRun(tx, repair); b != nil {
 		bookings.Reopen(tx, key, b, original)
 	}
-	attempts.CloseWaiting(tx, repair, orrery.OutcomeSkipped)
-	if repair.Progress != nil {
-		tx.GatherSlots(repair)
+	withdraw(tx, repair, original)
+}
+
+// withdrawManualRun follows the end of an attempt of x that was declared lost at lostNs. If x has now succeeded, it
+// withdraws the manual run that a person has started in its place.
+func withdrawManualRun(tx *txn.Tx, x *txn.Execution, lostNs int64) {
+	if x.Outcome != uint32(orrery.OutcomeSucceeded) {
+		return
 	}
-	life.Skip(tx, repair, orrery.ReasonResumed, original.Id)
+	if manual := life.NeedlessManualRun(tx, x, lostNs); manual != nil {
+		withdraw(tx, manual, x)
+	}
+}
+
+// withdraw skips x, which has not started, because the lost execution original has continued.
+func withdraw(tx *txn.Tx, x, original *txn.Execution) {
+	attempts.CloseWaiting(tx, x, orrery.OutcomeSkipped)
+	if x.Progress != nil {
+		tx.GatherSlots(x)
+	}
+	life.Skip(tx, x, orrery.ReasonResumed, original.Id)
 }
 
 // leaveOutOfRepair removes an item from the waiting repair of x, after a late result has shown that the item's lost

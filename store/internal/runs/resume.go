@@ -47,19 +47,24 @@ func resumeRunning(tx *txn.Tx, command *orrerypb.Resume) *orrerypb.Answer {
 // resumeForResults resumes the lost attempts whose results have now arrived. The caller must then end these attempts.
 // Successes go first: only a success can withdraw a waiting repair, and once the repair is gone, the failures of the
 // same execution can be resumed too.
-func resumeForResults(tx *txn.Tx, items []*orrerypb.FinishItem) {
+//
+// The result says when each resumed attempt was declared lost, by its fencing token.
+func resumeForResults(tx *txn.Tx, items []*orrerypb.FinishItem) (lostNs map[uint64]int64) {
+	lostNs = map[uint64]int64{}
 	for _, succeeded := range []bool{true, false} {
 		for _, item := range items {
 			if item.Result.GetSucceeded() == succeeded {
-				resumeForResult(tx, item)
+				resumeForResult(tx, item, lostNs)
 			}
 		}
 	}
+	return lostNs
 }
 
 // resumeForResult resumes the attempt that a result belongs to, if the attempt's loss is provisional and the result is
 // a real success or failure. If the execution has a repair, only a success that makes the repair needless is resumed.
-func resumeForResult(tx *txn.Tx, item *orrerypb.FinishItem) {
+// It adds the time of the loss to lostNs.
+func resumeForResult(tx *txn.Tx, item *orrerypb.FinishItem, lostNs map[uint64]int64) {
 	if !tx.Has(feature.Resume) || OutcomeOf(item.Result) == orrery.OutcomeLost ||
 		attempts.MissedStart(tx, item.Result) {
 		return
@@ -72,6 +77,7 @@ func resumeForResult(tx *txn.Tx, item *orrerypb.FinishItem) {
 		return
 	}
 	if x.RepairedBy == 0 || (item.Result.GetSucceeded() && repairGivesWay(tx, x, a)) {
+		lostNs[a.Fence] = a.EndedNs
 		resume(tx, x, i)
 		plantLateCount(tx, x)
 	}
