@@ -45,14 +45,15 @@ func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob,
 	written := e.withRules(&job, request.GetJob())
 	e.ran = wire.Time(max(tally.GetLastSuccessNs(), tally.GetLastErrorNs()))
 	settled := e.settle()
-	keepsDue := e.keepsDue(job, settled)
+	kept := e.keptDue(job, settled)
+	keepsDue := !kept.IsZero()
 	next, err := e.next(job, settled)
 	if err != nil {
 		return nil, err
 	}
 	if keepsDue {
-		next = settled.Due
-		settled = orrery.Decision{Next: next}
+		next = kept
+		settled = e.settleBefore(settled, kept)
 	}
 	return &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
 		Job: written, CheckVersion: e.checkVersion(request.GetCheckVersion()), Base: e.Base(),

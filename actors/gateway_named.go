@@ -5,9 +5,11 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // writeNamed returns the command that writes a named definition, without the fields that it does not use.
@@ -76,27 +78,62 @@ func (e jobEdit) decide() (d orrery.Decision, heldBy string) {
 	return d, window.Pause
 }
 
-// keepsDue reports whether an edit leaves the job's past due times undecided instead of settling them. That is so if
-// the scheduler is paused or a pause holds the job, and the next version has the same due times up to now.
-func (e jobEdit) keepsDue(job orrery.Job, settled orrery.Decision) bool {
-	if settled.Skipped.Reason != orrery.ReasonPaused || job.Disabled || e.dropsHeld || !e.keepsPastDueTimes(job) {
-		return false
+// keptDue returns the first due time that an edit leaves undecided instead of settling it, or zero. An edit keeps past
+// due times if the scheduler is paused or a pause holds the job, and the next version still has them.
+func (e jobEdit) keptDue(job orrery.Job, settled orrery.Decision) time.Time {
+	if settled.Skipped.Reason != orrery.ReasonPaused || job.Disabled || e.dropsHeld {
+		return time.Time{}
 	}
 	_, heldBy := e.decide()
-	return heldBy != "" || (e.Paused && feature.Has(e.Version, feature.PausedEdits))
+	if heldBy == "" && !(e.Paused && feature.Has(e.Version, feature.PausedEdits)) {
+		return time.Time{}
+	}
+	return e.firstSharedDue(job)
 }
 
-// keepsPastDueTimes reports whether a job has the stored job's undecided due times, each for the same date.
-func (e jobEdit) keepsPastDueTimes(job orrery.Job) bool {
+// settleBefore returns the part of settled, which skips all past due times, that precedes the due time kept.
+func (e jobEdit) settleBefore(settled orrery.Decision, kept time.Time) orrery.Decision {
+	if kept.Equal(settled.Due) {
+		return orrery.Decision{Next: kept}
+	}
+	times, _ := e.timeline()
+	settled.Skipped.To = times.Prev(kept.Add(-1))
+	settled.Next = kept
+	return settled
+}
+
+// firstSharedDue returns the stored job's head if a job has the same undecided due times, each for the same date. If
+// only the job's days are new, it returns the first undecided due time after the last day that differs. Otherwise it
+// returns zero.
+func (e jobEdit) firstSharedDue(job orrery.Job) time.Time {
 	same := job
 	isAhead := func(expiry time.Time) bool { return expiry.IsZero() || expiry.After(e.at) }
 	if isAhead(job.ExpiresAt) && isAhead(e.Job.ExpiresAt) {
 		same.ExpiresAt = e.Job.ExpiresAt
 	}
-	if e.Job.SameSchedule(same) {
-		return true
-	}
 	former, due := e.timeline()
-	next, err := orrery.ParseSchedule(job.ScheduleSpec(e.Config, wire.Time(e.Definition.Record.GetCreatedNs())))
-	return err == nil && feature.Has(e.Version, feature.PausedEdits) && schedule.Agree(former, next, due, e.at)
+	if e.Job.SameSchedule(same) {
+		return due
+	}
+	if !feature.Has(e.Version, feature.PausedEdits) {
+		return time.Time{}
+	}
+	next := e.timelineAs(job, due)
+	switch {
+	case next == nil:
+	case schedule.Agree(former, next, due, e.at):
+		return due
+	case jobs.SameButForDays(e.Job, job):
+		return schedule.AgreeSince(former, next, due, e.at)
+	}
+	return time.Time{}
+}
+
+// timelineAs returns the due times from head on that the Scheduler will find once job is stored, each by the calendars
+// of its time. The result is nil if the schedule cannot be read.
+func (e jobEdit) timelineAs(job orrery.Job, head time.Time) *orrery.Schedule {
+	record := &orrerypb.JobRecord{Job: wire.FromJob(job), CreatedNs: e.Definition.Record.GetCreatedNs()}
+	state := &orrerypb.JobState{NextNs: wire.Nanos(head), Revision: e.Catalog.Revision()}
+	times, _ := e.Catalog.Timeline(store.Define(record, e.Config), state)
+	return times
 }

@@ -460,6 +460,37 @@ func TestEditingAPausedJob(t *testing.T) {
 	}
 }
 
+func TestNewDaysKeepTheHeldDueTimesAfterTheLastClosedDay(t *testing.T) {
+	const march2, march3, march4 = "a 2 14:00 at 4 16:30", "a 3 14:00 at 4 16:30", "a 4 14:00 at 4 16:30"
+	for name, test := range map[string]struct {
+		before, after *orrerypb.Request // the calendar before and after the due times; nil: not written
+		want          []string
+	}{
+		"the first is closed": {putHolidays(2), nil, []string{"a 2 14:00..2 14:00 paused p", march3, march4}},
+		"one between":         {putHolidays(3), nil, []string{"a 2 14:00..3 14:00 paused p", march4}},
+		"the last":            {putHolidays(4), nil, []string{"a 2 14:00..4 14:00 paused p"}},
+		"closed later":        {putHolidays(9), putHolidays(3), []string{march2, march3, march4}},
+		"opened later":        {putHolidays(3), putHolidays(9), []string{"a 2 14:00..3 14:00 paused p", march4}},
+		"created later":       {nil, putHolidays(2, 3, 4), []string{march2, march3, march4}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w, daily := newWeekHarness(t), workdays("a", "0 14 * * *")
+			daily.Days = nil
+			w.do(putJob(daily), putPause(orrery.Pause{Name: "p", Until: march("4 16:30"), Jobs: []string{"a"}}))
+			if test.before != nil {
+				w.do(test.before)
+			}
+			w.until("4 15:00")
+			if test.after != nil {
+				w.do(test.after)
+			}
+			w.do(putJob(workdays("a", "0 14 * * *")))
+			w.until("4 17:00")
+			w.want(test.want...)
+		})
+	}
+}
+
 func TestEndedPausesAreKeptForAWeek(t *testing.T) {
 	w := newWeekHarness(t)
 	w.do(putPause(afternoon(orrery.MissedSkip)), putPause(orrery.Pause{

@@ -19,6 +19,20 @@ func Agree(a, b *Schedule, first, last time.Time) bool {
 	return following.IsZero() || following.After(last)
 }
 
+// AgreeSince returns the earliest due time of a, from first on, since which two schedules have the same due times through
+// last. first is a due time of a. The result is zero if their last due times differ, or there are too many to compare.
+func AgreeSince(a, b *Schedule, first, last time.Time) (since time.Time) {
+	for range maxCompared {
+		due := a.Prev(last)
+		if due.Before(first) || !b.Prev(last).Equal(due) {
+			return since
+		}
+		since = due
+		last = due.Add(-1)
+	}
+	return time.Time{}
+}
+
 // OnlyDueAhead returns the due time for a date if a schedule has exactly one, and that is among its next three after
 // now. Otherwise it returns zero.
 func OnlyDueAhead(s *Schedule, date Date, now time.Time) time.Time {

@@ -10,12 +10,17 @@ import (
 const editsCheckedFrom = 9
 
 // editsDoNoHarm checks each edit that leaves a job's past due times where they are. Such an edit
-// skips no due time that a pause still holds, and stops no execution that has begun.
+// skips no due time that a pause still holds, and stops no execution that has begun. An edit of the days alone skips
+// none after the last day that differs.
 func editsDoNoHarm(t *checker) {
 	for _, j := range t.ledger().jobs {
 		for i := 1; i < len(j.versions) && t.covers(j.name); i++ {
 			former, edit := j.versions[i-1], j.versions[i]
-			if edit.revised || edit.at < t.raised(editsCheckedFrom) || !t.movesNoDueTime(former, edit) {
+			if edit.revised || edit.at < t.raised(editsCheckedFrom) {
+				continue
+			}
+			if !t.movesNoDueTime(former, edit) {
+				t.checkOpenDaysKept(former, edit)
 				continue
 			}
 			t.checks++
@@ -43,6 +48,26 @@ func (t *checker) checkHeldKept(former, edit *version) {
 			if d.version == former && sameCommand(d.point, edit.point) && e.reason == orrery.ReasonPaused {
 				t.violation(edit.at, "the edit of %s at %s has moved no due time, but has dropped those from %s that a pause held",
 					edit.job.name, moment(edit.at), moment(t.wall(e.due)))
+			}
+		}
+	}
+}
+
+// checkOpenDaysKept checks that an edit of the days alone skips no held due time after the last day that differs.
+func (t *checker) checkOpenDaysKept(former, edit *version) {
+	l := t.ledger()
+	withFormerDays := edit.def
+	withFormerDays.Days = former.def.Days
+	isPaused := l.pausedAt(edit, edit.point) || l.schedulerPausedAt(edit.point)
+	if !isPaused || edit.def.Disabled || former.def.SameSchedule(edit.def) || !former.def.SameSchedule(withFormerDays) {
+		return
+	}
+	for _, d := range edit.job.decisions {
+		for _, e := range d.elements {
+			isDropped := d.version == former && sameCommand(d.point, edit.point) && e.reason == orrery.ReasonPaused
+			if isDropped && t.hasSameDueTimes(former, edit, e.to-1) {
+				t.violation(edit.at, "the edit of the days of %s at %s has dropped the held due time %s of an open day",
+					edit.job.name, moment(edit.at), moment(t.wall(e.to)))
 			}
 		}
 	}

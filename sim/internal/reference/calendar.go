@@ -1,6 +1,7 @@
 package reference
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"time"
@@ -45,6 +46,25 @@ func (s *Scheduler) daysOf(d scenario.Days) oracle.Days {
 		Except:  oracle.Entries(d.Except, s.calendars),
 		Instead: int64(daysOf(d.Instead)),
 	}
+}
+
+// calendarEdit is a write of a calendar.
+type calendarEdit struct {
+	name   string
+	at     time.Duration
+	before []string // nil: the write has created the calendar
+}
+
+// undoEdits returns the calendars as some days saw them before a row of edits. A calendar that did not exist has closed
+// no day, and opens those of its first version.
+func undoEdits(calendars map[string][]string, edits []calendarEdit, d scenario.Days) map[string][]string {
+	calendars = maps.Clone(calendars)
+	for _, edit := range slices.Backward(edits) {
+		if edit.before != nil || !slices.Contains(d.Only, edit.name) {
+			calendars[edit.name] = append([]string{}, edit.before...)
+		}
+	}
+	return calendars
 }
 
 func hasCalendar(d scenario.Days, name string) bool {

@@ -153,22 +153,28 @@ func (s *Scheduler) skipDue(j *Job, n int, held, madeUp bool) {
 	s.close(r, Skipped, "")
 }
 
-// decideAll leaves no due time undecided, before a job changes. Those that a pause holds are skipped, unless keep is
-// set and a pause holds the oldest. next is the job's next version, or nil. With one, the dates of those that would have
-// been caught up stay owed, unless its first due time is for the same date.
-func (s *Scheduler) decideAll(j *Job, keep bool, next *Version) {
+// decideAll leaves no due time undecided, before a job changes. Those that a pause holds are skipped, except for the
+// latest kept ones. next is the job's next version, or nil. With one, the dates of those that would have been caught up
+// stay owed, unless its first due time is for the same date.
+func (s *Scheduler) decideAll(j *Job, kept int, next *Version) {
 	s.Fire(j, s.Now)
-	if held := s.freeAt(j) > s.Now; len(j.overdue) > 0 && !(keep && (held || (s.paused && !s.CoarseWork))) {
-		dues := j.overdue
-		s.skipDue(j, len(dues), held, false)
-		w, _ := s.pauseOfJob(j, dues[len(dues)-1])
-		if held && next != nil && !s.CoarseWork && cmp.Or(w.missed, j.Misfire) != scenario.MisfireSkip {
-			edited := *j
-			edited.Version = next
-			first := s.dueAfter(&edited, s.Now)
-			isLost := func(due time.Duration) bool { return first == Never || s.dateAt(j, due) != s.dateAt(&edited, first) }
-			s.leaveDates(s.Closed[len(s.Closed)-1], where(dues, isLost))
-		}
+	held := s.freeAt(j) > s.Now
+	if !held && (!s.paused || s.CoarseWork) {
+		kept = 0
+	}
+	if len(j.overdue) <= kept {
+		return
+	}
+	dues := j.overdue[:len(j.overdue)-kept]
+	s.skipDue(j, len(dues), held, false)
+	w, _ := s.pauseOfJob(j, dues[len(dues)-1])
+	if held && next != nil && !s.CoarseWork && cmp.Or(w.missed, j.Misfire) != scenario.MisfireSkip {
+		edited := *j
+		edited.Version = next
+		edited.next = s.dueAfter(&edited, s.Now)
+		first := edited.undecided()
+		isLost := func(due time.Duration) bool { return first == Never || s.dateAt(j, due) != s.dateAt(&edited, first) }
+		s.leaveDates(s.Closed[len(s.Closed)-1], where(dues, isLost))
 	}
 }
 

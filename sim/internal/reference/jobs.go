@@ -66,14 +66,10 @@ func (s *Scheduler) Enable(j *Job, enabled bool) {
 }
 
 // edit decides what was due under the old version, and then begins the new one. Due times that a pause holds stay
-// undecided if the schedule has been the same so far.
+// undecided if the schedule has been the same so far. See [Scheduler.countKept].
 func (s *Scheduler) edit(j *Job, v *Version) {
-	soFar := v.Job
-	if min(j.Expires, v.Expires) > s.Now {
-		soFar.Expires = j.Expires
-	}
 	s.Fire(j, s.Now)
-	s.decideAll(j, !v.Disabled && ((sameTimes(j.Job, soFar) && sameCount(j.Version, v)) || s.hasOverdue(j, v)), v)
+	s.decideAll(j, s.countKept(j, v), v)
 	if v.Scope != j.Scope {
 		s.deletePause(j.failurePause())
 	}
@@ -127,21 +123,59 @@ func (s *Scheduler) daysLeaveOne(j *Job) bool {
 	return s.nextOf(times, due) >= j.Expires && s.nextOf(times, -century) == due
 }
 
-// hasOverdue reports whether a new version has exactly the undecided due times of a job, for the same dates.
-func (s *Scheduler) hasOverdue(j *Job, v *Version) bool {
-	if len(j.overdue) == 0 || s.CoarseWork {
-		return false
+// countKept returns how many of a job's latest undecided due times a new version takes over in a pause: all, if it has
+// exactly those, for the same dates. If only its days are new, it takes those after the last day that differs.
+func (s *Scheduler) countKept(j *Job, v *Version) (n int) {
+	soFar := v.Job
+	if min(j.Expires, v.Expires) > s.Now {
+		soFar.Expires = j.Expires
+	}
+	switch {
+	case v.Disabled, len(j.overdue) == 0:
+		return 0
+	case sameTimes(j.Job, soFar) && sameCount(j.Version, v):
+		return len(j.overdue)
+	case s.CoarseWork:
+		return 0
 	}
 	edited := *j
 	edited.Version = v
-	before := j.overdue[0] - 1
-	for _, due := range j.overdue {
-		if s.scheduledAfter(&edited, before) != due || s.dateAt(&edited, due) != s.dateAt(j, due) {
-			return false
-		}
-		before = due
+	dues := s.overdueAs(j, v)
+	movesDate := func(due time.Duration) bool { return s.dateAt(&edited, due) != s.dateAt(j, due) }
+	if slices.Equal(dues, j.overdue) && !slices.ContainsFunc(dues, movesDate) {
+		return len(j.overdue)
 	}
-	return s.scheduledAfter(&edited, before) > s.Now
+	withFormerDays := v.Job
+	withFormerDays.Days = j.Days
+	if !sameTimes(j.Job, withFormerDays) || !sameCount(j.Version, v) {
+		return 0
+	}
+	for n < min(len(dues), len(j.overdue)) && dues[len(dues)-1-n] == j.overdue[len(j.overdue)-1-n] {
+		n++
+	}
+	return n
+}
+
+// overdueAs returns the due times of a new version from the job's oldest undecided one until now, each by the calendars
+// of its time.
+func (s *Scheduler) overdueAs(j *Job, v *Version) (dues []time.Duration) {
+	edited := *j
+	edited.Version = v
+	after := j.overdue[0] - 1
+	collectUntil := func(until time.Duration) {
+		for due := s.scheduledAfter(&edited, after); due <= until; due = s.scheduledAfter(&edited, due) {
+			dues = append(dues, due)
+		}
+		after = max(after, until)
+	}
+	current := s.calendars
+	for i, edit := range j.calendarEdits {
+		s.calendars = undoEdits(current, j.calendarEdits[i:], v.Days)
+		collectUntil(min(edit.at, s.Now))
+	}
+	s.calendars = current
+	collectUntil(s.Now)
+	return dues
 }
 
 func sameTimes(a, b scenario.Job) bool {
@@ -173,7 +207,7 @@ func sameTask(a, b scenario.Job) bool {
 
 // Delete removes a job. What waits is cancelled. Running attempts finish, and nothing follows them.
 func (s *Scheduler) Delete(j *Job) {
-	s.decideAll(j, false, nil)
+	s.decideAll(j, 0, nil)
 	s.remove(j)
 	s.settle(j)
 	s.removeSpent()
@@ -251,6 +285,9 @@ func (s *Scheduler) Undefine(kind scenario.DefinitionKind, name string) {
 	switch kind {
 	case scenario.KindCalendar:
 		delete(s.calendars, name)
+		for _, j := range s.jobs {
+			j.calendarEdits = where(j.calendarEdits, func(edit calendarEdit) bool { return edit.name != name })
+		}
 	case scenario.KindPause:
 		s.deletePause(name)
 	case scenario.KindResource:
@@ -265,6 +302,9 @@ func (s *Scheduler) editCalendar(name string, dates []string) {
 	users := where(s.jobs, func(j *Job) bool { return hasCalendar(j.Days, name) })
 	for _, j := range users {
 		s.collectDue(j)
+	}
+	for _, j := range s.jobs { // any job may get the calendar while a pause holds its due times
+		j.calendarEdits = append(slices.Clip(j.calendarEdits), calendarEdit{name, s.Now, s.calendars[name]})
 	}
 	s.calendars[name] = dates
 	for _, j := range users {

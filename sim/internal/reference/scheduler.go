@@ -126,6 +126,8 @@ type Job struct {
 
 	overtaken time.Duration // the claimed due time before which an edit has last added others; 0: none
 
+	calendarEdits []calendarEdit // since the job was created, oldest first
+
 	sources []source
 
 	open      []*Run

@@ -89,7 +89,8 @@ func (c *Catalog) edits(def *Definition, revision uint64) (all []int64, unseen i
 }
 
 // calendarsBefore returns a job's calendars as they were just before the instant at. If that version of a calendar is
-// no longer kept, the oldest kept version stands in.
+// no longer kept, the oldest kept version stands in. A calendar that did not exist yet has closed no day. If the job
+// runs only on the days of that calendar, its first version stands in.
 func (c *Catalog) calendarsBefore(def *Definition, at int64) *orrery.Calendars {
 	var sets []*orrery.Calendars
 	for _, name := range def.calendars {
@@ -97,7 +98,12 @@ func (c *Catalog) calendarsBefore(def *Definition, at int64) *orrery.Calendars {
 		for len(versions) > 1 && versions[len(versions)-1].UpdatedNs >= at {
 			versions = versions[:len(versions)-1]
 		}
-		sets = append(sets, versions[len(versions)-1].calendar)
+		v := versions[len(versions)-1]
+		if v.Version == 1 && v.UpdatedNs >= at && !slices.Contains(def.Job.Days.Only, name) {
+			sets = append(sets, schedule.NewCalendars(schedule.Calendar{Name: name}))
+		} else {
+			sets = append(sets, v.calendar)
+		}
 	}
 	return orrery.MergeCalendars(sets...)
 }

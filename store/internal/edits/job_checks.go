@@ -74,6 +74,9 @@ func checkDueTimes(tx *txn.Tx, j *txn.Job, put *orrerypb.PutJob) *orrerypb.Answe
 	if put.KeepsDue && put.NextNs == facts.NextDue(j.JobState) {
 		return nil // a pause holds the job's next due time, which stays undecided
 	}
+	if put.KeepsDue && put.NextNs == put.Settle.GetNextNs() && tx.Has(feature.PausedEdits) {
+		return starts.CheckDecision(j, put.Settle) // it skips the held due times up to a day that the edit closes
+	}
 	return starts.CheckSettle(tx, j, put.Settle, put.NextNs, 0)
 }
 

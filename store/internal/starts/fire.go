@@ -50,7 +50,7 @@ func fire(tx *txn.Tx, command *orrerypb.Fire) *orrerypb.Answer {
 		if !hasDueTimes(item.Decision) || !isCurrent(tx, j, item) {
 			continue
 		}
-		if checkDecision(j, item.Decision) == nil || tx.Knob("fire-without-check") {
+		if CheckDecision(j, item.Decision) == nil || tx.Knob("fire-without-check") {
 			applyDecision(tx, j, item.Decision, item.Members)
 			changed = true
 		}
@@ -70,10 +70,10 @@ func isCurrent(tx *txn.Tx, j *txn.Job, item *orrerypb.FireItem) bool {
 	return j.Version == item.Version || tx.Knob("fire-without-check")
 }
 
-// checkDecision returns nil if the decision d fits the job's state, and otherwise refuses d as outdated. The decision
+// CheckDecision returns nil if the decision d fits the job's state, and otherwise refuses d as outdated. The decision
 // must start at the job's head. Its due times must ascend, follow all due times that are decided already, and precede
 // the new head. So a decision that arrives twice is applied only once.
-func checkDecision(j *txn.Job, d *orrerypb.Decision) *orrerypb.Answer {
+func CheckDecision(j *txn.Job, d *orrerypb.Decision) *orrerypb.Answer {
 	if !hasDueTimes(d) || d.DueNs != facts.NextDue(j.JobState) {
 		return apply.Outdated("job %q: its next due time is not the one that was decided", j.Name)
 	}

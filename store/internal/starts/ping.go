@@ -102,7 +102,7 @@ func ping(tx *txn.Tx, command *orrerypb.Ping) *orrerypb.Answer {
 // decideForPing applies the decision that a ping carries. It does nothing if there is no decision, if a Fire command
 // has decided the due time first, or if the scheduler is paused.
 func decideForPing(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision) {
-	if !tx.Meta.Paused && checkDecision(j, d) == nil {
+	if !tx.Meta.Paused && CheckDecision(j, d) == nil {
 		applyDecision(tx, j, d, nil)
 	}
 }

@@ -31,7 +31,7 @@ func CheckSettle(tx *txn.Tx, j *txn.Job, settle *orrerypb.Decision, next, notBef
 		return apply.Outdated("job %q: its next due time is being moved, as the time has stepped back", j.Name)
 	}
 	if hasDueTimes(settle) {
-		if refused := checkDecision(j, settle); refused != nil {
+		if refused := CheckDecision(j, settle); refused != nil {
 			return refused
 		}
 		if len(settle.Fires) > 0 && tx.Meta.Paused {

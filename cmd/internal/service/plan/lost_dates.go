@@ -41,6 +41,13 @@ func lostDateWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job or
 		if isKept || !pause.MakesUp(pauses, former.MisfirePolicy(k.Config), before.Prev(now)) {
 			return nil
 		}
+		if !job.Disabled && jobs.SameButForDays(former, job) {
+			return []string{fmt.Sprintf(
+				"days: this change skips the due times that the pause %s holds, up to the last day that it closes or opens, "+
+					"unless a calendar has changed that day only since; "+
+					"dates whose work is still owed stay listed in orrery job attention",
+				window.Pause)}
+		}
 		return []string{fmt.Sprintf(
 			"schedule: this change skips the due times that the pause %s holds, from %s on; "+
 				"dates whose work is still owed stay listed in orrery job attention",
