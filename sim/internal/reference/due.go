@@ -138,9 +138,10 @@ func (s *Scheduler) fire(j *Job, cause Cause) *Run {
 	return r
 }
 
-// skipDue skips the oldest n overdue times, and reports them as missed unless a pause has held them or a later one
-// makes up for them. That is not an end of a run, so no job follows it.
+// skipDue skips the oldest n overdue times, and reports them as missed unless a pause has held them, or a later one
+// or a person has made up for them. That is not an end of a run, so no job follows it.
 func (s *Scheduler) skipDue(j *Job, n int, held, madeUp bool) {
+	madeUp = madeUp || (!held && s.isDoneByHand(j, n))
 	r := s.create(j, Run{Cause: Scheduled, Due: j.overdue[0], Through: j.overdue[n-1]})
 	if !held {
 		s.leaveDates(r, j.overdue[:n])
@@ -151,6 +152,33 @@ func (s *Scheduler) skipDue(j *Job, n int, held, madeUp bool) {
 		s.reportMissed(r)
 	}
 	s.close(r, Skipped, "")
+}
+
+// isDoneByHand reports whether a person has done the date of the nth overdue time since it was due, and no earlier date
+// is owed. That never holds for a job with for_date whose due times are at most half a day apart.
+func (s *Scheduler) isDoneByHand(j *Job, n int) bool {
+	last, next := j.overdue[n-1], j.next
+	if n < len(j.overdue) {
+		next = j.overdue[n]
+	}
+	isFrequent := (n > 1 && last-j.overdue[0] <= day/2) || (next != Never && next-last <= day/2)
+	if s.CoarseWork || (daysOf(j.ForDate) != 0 && isFrequent) {
+		return false
+	}
+	wanted := &Run{Date: s.dateAt(j, last)}
+	isOwed := func(due time.Duration) bool {
+		date := s.dateAt(j, due)
+		return date != wanted.Date && (s.isDated(j) || s.owesReadDate(j, date)) && !j.hasDone(date)
+	}
+	for _, by := range slices.Backward(s.Runs) {
+		if by.Created < last {
+			break
+		}
+		if by.Job == j && by.isWholeByHand() && by.does(wanted) && by.hasDoneWork() {
+			return !slices.ContainsFunc(j.overdue[:n], isOwed)
+		}
+	}
+	return false
 }
 
 // decideAll leaves no due time undecided, before a job changes. Those that a pause holds are skipped, except for the

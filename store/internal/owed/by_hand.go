@@ -2,6 +2,7 @@ package owed
 
 import (
 	"slices"
+	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
@@ -26,9 +27,7 @@ func MadeUpBy(tx *txn.Tx, j *txn.Job, x *txn.Execution, until int64) uint64 {
 	if x.Occurrence != 0 || x.Elsewhere || !tx.Has(feature.RunsByHand) || tx.Knob("catch-up-beside-manual") {
 		return 0
 	}
-	isFor := func(date int32, created int64) bool {
-		return date == x.Date && created >= x.DueNs && (until == 0 || created < until)
-	}
+	isFor := work.Overdue{Date: x.Date, Due: x.DueNs, Until: until}.IsMadeUpBy
 	for _, s := range j.ByHand {
 		if isFor(s.Date, s.CreatedNs) {
 			return s.Execution
@@ -45,8 +44,33 @@ func MadeUpBy(tx *txn.Tx, j *txn.Job, x *txn.Execution, until int64) uint64 {
 // isRegularByHand reports whether a person has asked for x, or for the run that it retries, and x does all that a due
 // time of its date would do.
 func isRegularByHand(tx *txn.Tx, x *txn.Execution) bool {
-	return work.KeyOf(x).Covers(work.Key{Date: x.Date}) && len(x.Parents) == 0 && !x.PartOfList && !x.Completes &&
-		!x.Redoes && isAskedFor(tx, x)
+	return work.DoesWholeDate(x.ExecutionRecord) && isAskedFor(tx, x)
+}
+
+// IsSkipMadeUp reports whether people have done the work of the due times that d skips, so that these are not missed. A
+// person's success since the last of them must be for its date, and no earlier date may be owed. A run that is still
+// open ends the miss when it succeeds.
+func IsSkipMadeUp(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision) bool {
+	n := len(d.SkippedDates)
+	if n == 0 || len(j.ByHand) == 0 || countsEachDueTime(j, d) {
+		return false
+	}
+	use := useOfDates(tx, j)
+	isOwed := func(date int32) bool { return use.owes(tx, j, date) && !hasSucceededOn(j.JobState, date) }
+	last := work.Overdue{Date: d.SkippedDates[n-1], Due: d.SkippedToNs}
+	makesUp := func(s *orrerypb.SuccessByHand) bool { return last.IsMadeUpBy(s.Date, s.CreatedNs) }
+	return slices.ContainsFunc(j.ByHand, makesUp) && !slices.ContainsFunc(d.SkippedDates[:n-1], isOwed)
+}
+
+// countsEachDueTime reports whether j has for_date, and the due times around the end of the skip in d are so close that
+// a date has several. A run by hand makes up for none of those.
+func countsEachDueTime(j *txn.Job, d *orrerypb.Decision) bool {
+	next := d.NextNs
+	if len(d.Fires) > 0 {
+		next = d.Fires[0].DueNs
+	}
+	areClose := func(a, b int64) bool { return a < b && time.Duration(b-a) <= frequentWithin }
+	return j.Def.Job.ForDate.Shift() != 0 && (areClose(d.SkippedFromNs, d.SkippedToNs) || areClose(d.SkippedToNs, next))
 }
 
 // noteByHand remembers the closed execution x if it may make up for a due time that is not decided yet. The history may

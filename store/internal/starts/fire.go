@@ -226,9 +226,10 @@ func recordSkipped(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision) {
 	x.DueNs = d.SkippedFromNs
 	x.SkippedToNs = d.SkippedToNs
 	x.Pause = d.SkippedPause
-	// The due times are not reported as missed if a catch-up replaces them, if the job runs outside the cluster, or if
-	// a pause or a restore has skipped them on purpose.
-	if !catchesUpOnce(j, d) && !x.Elsewhere && x.Pause == "" && d.SkippedReason != string(orrery.ReasonRestored) {
+	// The due times are not reported as missed if a catch-up or a person's run replaces them, if the job runs outside
+	// the cluster, or if a pause or a restore has skipped them on purpose.
+	isReplaced := catchesUpOnce(j, d) || owed.IsSkipMadeUp(tx, j, d)
+	if !isReplaced && !x.Elsewhere && x.Pause == "" && d.SkippedReason != string(orrery.ReasonRestored) {
 		alerts.ReportMissed(tx, j, x, orrery.Reason(d.SkippedReason))
 	}
 	life.Close(tx, x, orrery.OutcomeSkipped, orrery.Reason(d.SkippedReason))
