@@ -28,3 +28,19 @@ func TestADateThatWasRunInAPauseIsNotMissedAfterAnEdit(t *testing.T) {
 		t.Errorf("a date that has succeeded needs attention:\n%s", listed)
 	}
 }
+
+func TestResumeCountsNoCatchUpThatAPersonHasMadeUpFor(t *testing.T) {
+	s := newMemorySession(t)
+	s.do("pause set hold --for 1h")
+	s.apply(fmt.Sprintf(`
+- {name: done, %[1]s, command: "true"}
+- {name: failed, %[1]s, command: "false"}
+- {name: left, %[1]s, command: "true"}
+- {name: running, %[1]s, command: hang}`, dailyDueSoon()))
+	s.until("resume hold --dry-run", "4 will run")
+	for job, state := range map[string]string{"done": "succeeded", "failed": "failed", "running": "running"} {
+		s.do("job run " + job)
+		s.until("execution list "+job+" --state "+state, state)
+	}
+	s.do("resume hold --dry-run", `done .* once +0\n`, `failed .* once +1\n`, `running .* once +0\n`, "2 will run")
+}

@@ -86,6 +86,9 @@ type Job struct {
 	*timing
 	name string
 	head time.Time // its first undecided due time; zero: none
+
+	hasOpen bool                      // it has executions that have not ended
+	byHand  []*orrerypb.SuccessByHand // the runs by people that may make up for its undecided due times
 }
 
 // timing is what many jobs have in common.
@@ -119,7 +122,8 @@ func (a *Agenda) Jobs(c *gateway.Client, k gateway.Catalog) ([]Job, error) {
 		if timings[key] == nil {
 			timings[key] = &timing{shared, key.scope, job.Days.Calendars(), key.policy}
 		}
-		all = append(all, Job{timings[key], job.Name, wire.Time(v.GetState().GetNextNs())})
+		state := v.GetState()
+		all = append(all, Job{timings[key], job.Name, wire.Time(state.GetNextNs()), state.GetOpen() > 0, state.GetByHand()})
 		return true
 	})
 	return all, err

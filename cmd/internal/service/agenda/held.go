@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 )
 
 // maxAffected limits the jobs that a response lists as moved or held.
@@ -42,6 +43,16 @@ func (a *Agenda) Held(c *gateway.Client, name string, missed orrery.Missed) (*ap
 			return nil, err
 		}
 	}
+	for i, j := range jobs {
+		isOverdue := !j.head.IsZero() && j.head.Before(now)
+		if j.hasOpen && isOverdue && p.CoversJob(j.name, j.scope) && k.Has(feature.RunsByHand) {
+			open, err := j.openByHand(c)
+			if err != nil {
+				return nil, err
+			}
+			jobs[i].byHand = slices.Concat(j.byHand, open)
+		}
+	}
 	return HeldBy(c.Context(), k, jobs, p, w.From, w.Until), nil
 }
 
@@ -61,7 +72,7 @@ func HeldBy(ctx context.Context, k gateway.Catalog, jobs []Job, p orrery.Pause, 
 	})
 	ending := endingAt(p, from, end)
 	all := &api.Held{Jobs: []api.HeldJob{}, SchedulePaused: k.SchedulePaused && p.Name != ""}
-	known := map[alike]api.HeldJob{}
+	known, catchUps := map[alike]api.HeldJob{}, map[alike][]time.Time{}
 	for _, j := range jobs {
 		if j.head.IsZero() || !p.CoversJob(j.name, j.scope) || ctx.Err() != nil {
 			continue
@@ -91,8 +102,10 @@ func HeldBy(ctx context.Context, k gateway.Catalog, jobs []Job, p orrery.Pause, 
 				h.Lost = 0
 			}
 			known[key] = h
+			catchUps[key] = run[:h.Runs]
 		}
 		h.Job = j.name
+		h.Runs -= j.countMadeUp(catchUps[key])
 		all.Jobs = append(all.Jobs, h)
 		all.Due = all.Due + h.Due
 		all.Runs = all.Runs + h.Runs
