@@ -44,3 +44,14 @@ func TestResumeCountsNoCatchUpThatAPersonHasMadeUpFor(t *testing.T) {
 	}
 	s.do("resume hold --dry-run", `done .* once +0\n`, `failed .* once +1\n`, `running .* once +0\n`, "2 will run")
 }
+
+func TestAPauseThatSkipsPartOfAManualChainListsIt(t *testing.T) {
+	s := newMemorySession(t)
+	s.apply(`
+- {name: export, schedule: "@manually", command: "true"}
+- {name: send, needs: [export], command: "true"}`)
+	s.do("pause set hold --for 1h --missed skip")
+	s.do("job run export")
+	s.until("execution list send --skipped", "skipped")
+	s.do("job attention", "send", `orrery execution retry \d+`)
+}

@@ -79,7 +79,7 @@ func (s *Scheduler) skipExcess(r *Run) bool {
 		skipped = others(Held)[:max(0, len(others(Held))+1-maxHeld)]
 	}
 	for _, o := range skipped {
-		if reason == "piled_up" || (o == r && r.keepsTurn() && (r.subject != "" || r.ownDate)) {
+		if reason == "piled_up" || (o == r && s.isRequested(r)) {
 			s.reportMissed(o)
 		}
 		s.close(o, Skipped, reason)
@@ -333,4 +333,9 @@ func (s *Scheduler) followEdit(r *Run) {
 		r.Def = r.Job.Version
 		r.ready = s.Now
 	}
+}
+
+// isRequested reports whether a chained run is owed for its own values or a chosen date, or a person has started its chain.
+func (s *Scheduler) isRequested(r *Run) bool {
+	return (r.keepsTurn() && (r.subject != "" || r.ownDate)) || (r.isAskedFor() && !s.CoarseWork)
 }

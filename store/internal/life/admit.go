@@ -125,9 +125,8 @@ func limitChained(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	})
 	switch orrery.Missed(h.Missed) {
 	case orrery.MissedSkip:
-		// Whoever set the pause agreed to lose scheduled dates. Owed work with its own values or a chosen date was
-		// requested separately, so its loss is reported.
-		if owed.KeepsTurn(tx, x) && (x.Subject != 0 || x.OwnDate) {
+		// Whoever set the pause agreed to lose scheduled dates. The loss of other work is reported.
+		if owed.IsRequested(tx, x) {
 			x.Pause = h.Pause
 			alerts.ReportMissed(tx, j, x, orrery.ReasonPaused)
 		}
