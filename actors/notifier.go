@@ -111,7 +111,11 @@ func (n *Notifier) Receive(msg any) {
 	case Happened:
 		n.happened(m.Events)
 	case NotificationsRead:
-		n.rowsRead(m.Notifications)
+		if m.Ref == n.reading {
+			n.rowsRead(m.Notifications)
+		} else {
+			n.rowReread(m)
+		}
 	case VersionRead:
 		n.versioning = 0
 		n.keepsReceivers = feature.Has(m.Version, feature.Positions)
@@ -138,7 +142,7 @@ func (n *Notifier) Receive(msg any) {
 func (n *Notifier) stale(msg any) bool {
 	switch m := msg.(type) {
 	case NotificationsRead:
-		return m.Ref != n.reading
+		return m.Ref != n.reading && n.queues.Awaiting(m.Ref) == nil
 	case VersionRead:
 		return m.Ref != n.versioning
 	case Proposed:
@@ -341,9 +345,26 @@ func (n *Notifier) jobRead(read JobRead) {
 		Admin: read.Record.GetAdmin(), Scope: read.State.GetScope(),
 	}
 	m := n.queues.UnderWay(read.Ref)
-	if m == nil {
+	switch {
+	case m == nil:
 		n.queues.Correct(read.Record.GetUid(), current)
-	} else if !n.queues.Recall(m, current) {
+	case read.Record.GetUid() != m.UID() && feature.Has(read.Version, feature.Positions): // the job is deleted
+		m.Query = n.newRef()
+		n.env.Send(Address{Actor: StoreName}, ReadNotifications{
+			ReplyTo: NotifierName, Ref: m.Query, After: m.ID() - 1, Limit: 1,
+		})
+	case !n.queues.Recall(m, current):
+		n.send(m)
+	}
+	n.work()
+}
+
+// rowReread gives the last webhook of a deleted job to its notifications that have had to wait.
+func (n *Notifier) rowReread(read NotificationsRead) {
+	m, rows := n.queues.Awaiting(read.Ref), read.Notifications
+	m.Query = 0
+	isStored := len(rows) > 0 && rows[0].GetId() == m.ID()
+	if !isStored || !n.queues.RecallBy(m, rows[0]) {
 		n.send(m)
 	}
 	n.work()

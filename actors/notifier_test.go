@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
@@ -28,6 +29,7 @@ type notifierWorld struct {
 	broken  string
 	job     *orrerypb.JobRecord // that every name has; nil: it is deleted
 	tokens  []string            // of the requests
+	version uint32              // of the state
 
 	hosts uint64                   // receivers that are used in rotation; 0: the members'
 	begun map[uint64]*beginning    // by execution
@@ -152,7 +154,7 @@ func (w *notifierWorld) answer(fate Fate) {
 		}
 		w.env.Give(NotificationsRead{Ref: m.Ref, Notifications: rows})
 	case ReadJob:
-		w.env.Give(JobRead{Ref: m.Ref, Record: w.job})
+		w.env.Give(JobRead{Ref: m.Ref, Record: w.job, Version: w.version})
 	case Propose:
 		if fate != FateRefused && m.Term == w.term {
 			for _, id := range m.Command.GetDrained().GetNotification() {
@@ -655,6 +657,12 @@ func TestWaitingRowsGetACorrectedWebhook(t *testing.T) {
 	edit := func(w *notifierWorld) {
 		w.job = &orrerypb.JobRecord{Uid: 7, Job: &orrerypb.Job{Notify: &orrerypb.Notify{After: hook("new")}}}
 	}
+	editAndDelete := func(w *notifierWorld) {
+		for id, row := range w.outbox {
+			w.outbox[id] = proto.CloneOf(row)
+			w.outbox[id].Webhook = hook("new")
+		}
+	}
 	for name, c := range map[string]struct {
 		scope   string
 		correct func(w *notifierWorld)
@@ -664,8 +672,21 @@ func TestWaitingRowsGetACorrectedWebhook(t *testing.T) {
 		"a new row":                {"", func(w *notifierWorld) { add(w, "new", "") }, "[1 old 1 new 2 new 3 new]"},
 		"the job is in a new team": {"shop", edit, "[1 old 2 old]"},
 		"the job is deleted":       {"", func(*notifierWorld) {}, "[1 old 2 old]"},
+		"an edit and a deletion":   {"", editAndDelete, "[1 old 1 new 2 new]"},
+		"another job takes the name": {"", func(w *notifierWorld) {
+			editAndDelete(w)
+			w.job = &orrerypb.JobRecord{Uid: 8, Job: &orrerypb.Job{Notify: &orrerypb.Notify{After: hook("other")}}}
+		}, "[1 old 1 new 2 new]"},
+		"the state has not kept the correction": {"", func(w *notifierWorld) {
+			edit(w)
+			w.env.Pass(delivery.FirstPause)
+			w.work()
+			w.effect(0, false, false)
+			w.job = nil
+		}, "[1 old 1 new 2 new]"},
 	} {
 		w := newNotifierWorld()
+		w.version = store.Version
 		w.lead()
 		add(w, "old", c.scope)
 		add(w, "old", c.scope)

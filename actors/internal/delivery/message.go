@@ -33,6 +33,8 @@ const (
 
 // Message is one try to give a receiver some rows.
 type Message struct {
+	Query uint64 // the Notifier's read of the row, for which the message waits; 0: none
+
 	try        uint64
 	line       *line
 	deliveries []*delivery // the first is what it is about; a summary has more
@@ -161,6 +163,11 @@ func (q *Queues) UnderWay(try uint64) *Message {
 // UnderWayWith returns the first message under way that is about a row, or nil.
 func (q *Queues) UnderWayWith(id uint64) *Message {
 	return q.firstSent(func(m *Message) bool { return m.ID() == id })
+}
+
+// Awaiting returns the message under way that waits for a query, or nil.
+func (q *Queues) Awaiting(query uint64) *Message {
+	return q.firstSent(func(m *Message) bool { return m.Query == query })
 }
 
 // Overdue returns a message whose answer has not come in time, or nil. The caller must give it a result.

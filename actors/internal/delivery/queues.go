@@ -67,7 +67,8 @@ type Dropped struct {
 // row is a row of the outbox.
 type row struct {
 	stored    *orrerypb.Notification
-	until     actor.Uptime // when it is stale; a step of the cluster's time does not move this
+	asRead    *orrerypb.Notification // from the state; stored may have a corrected webhook
+	until     actor.Uptime           // when it is stale; a step of the cluster's time does not move this
 	open      []*delivery
 	settled   []string // the receivers that have it, or will never get it
 	isEvicted bool     // the state has dropped it
@@ -130,7 +131,7 @@ func (q *Queues) now() actor.Uptime { return actor.UptimeOf(q.env) }
 
 // Add adds a row of some age. Rows must be added in the order of their ids.
 func (q *Queues) Add(stored *orrerypb.Notification, age time.Duration) {
-	r := &row{stored: stored, until: q.now().Add(Kept - age), settled: slices.Clone(stored.GetSettled())}
+	r := &row{stored: stored, asRead: stored, until: q.now().Add(Kept - age), settled: slices.Clone(stored.GetSettled())}
 	q.rows[stored.GetId()] = r
 	if q.jobs[stored.GetUid()] == nil {
 		q.jobs[stored.GetUid()] = &job{rows: map[uint64]*row{}}

@@ -16,6 +16,7 @@ import (
 
 // A row has a copy of its job's own webhook, so that it outlives the job. A row that has had to wait gets the job's
 // current webhook instead. Otherwise a row with an expired token would hold up the job's later rows for a day.
+// When a job is deleted, the state writes its last webhooks into its rows, and the Notifier reads them there.
 
 // ownRoute returns the route to a job's own webhook. Jobs with the same URL and headers share the receiver.
 func ownRoute(stored *orrerypb.Notification) message.Route {
@@ -83,6 +84,27 @@ func (q *Queues) Recall(m *Message, current Webhooks) bool {
 	return true
 }
 
+// RecallBy is [Queues.Recall] for a deleted job. stored is the row of the message, as the state has it now. A row that
+// the state has not changed proves nothing, because the queues may know of a later correction.
+func (q *Queues) RecallBy(m *Message, stored *orrerypb.Notification) bool {
+	r := m.deliveries[0].row
+	former := r.asRead
+	r.asRead = stored
+	if former.GetAdmin() == stored.GetAdmin() && proto.Equal(former.GetWebhook(), stored.GetWebhook()) {
+		return false
+	}
+	return q.Recall(m, webhooksOf(stored))
+}
+
+// webhooksOf returns what a row shows of its job's webhooks.
+func webhooksOf(stored *orrerypb.Notification) Webhooks {
+	hooks := Webhooks{After: stored.GetWebhook(), Admin: stored.GetAdmin(), Scope: stored.GetScope()}
+	if stored.GetKind() == store.NotificationBefore {
+		hooks.Before, hooks.After = hooks.After, nil
+	}
+	return hooks
+}
+
 // Correct gives a job's webhooks to its rows that wait for a failing one.
 func (q *Queues) Correct(uid uint64, current Webhooks) { q.correct(uid, current, (*line).isFailing) }
 
@@ -122,14 +144,12 @@ func (r *row) isReplacedBy(current Webhooks) bool {
 // correctBy corrects the rows of a job by the webhook of a new row, so that the new row does not overtake them.
 func (q *Queues) correctBy(stored *orrerypb.Notification) {
 	j := q.jobs[stored.GetUid()]
-	hooks := Webhooks{After: stored.GetWebhook(), Admin: stored.GetAdmin(), Scope: stored.GetScope()}
 	latest := &j.after
 	if stored.GetKind() == store.NotificationBefore {
-		hooks.Before, hooks.After = hooks.After, nil
 		latest = &j.before
 	}
 	if *latest != nil && !proto.Equal(*latest, stored.GetWebhook()) {
-		q.Correct(stored.GetUid(), hooks)
+		q.Correct(stored.GetUid(), webhooksOf(stored))
 	}
 	*latest = stored.GetWebhook()
 }

@@ -144,6 +144,7 @@ func Enqueue(tx *txn.Tx, x *txn.Execution, n *orrerypb.Notification) {
 		n.Record = summaryOf(tx, x)
 		n.Admin = n.Webhook != nil && x.Def.Record.Admin
 	}
+	followLastWebhook(tx, x, n)
 	Outbox(tx).Add(n)
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
 	"github.com/orrery-scheduler/orrery/store/internal/starts"
@@ -37,6 +38,7 @@ func writeJobs(tx *txn.Tx, command *orrerypb.WriteJobs) *orrerypb.Answer {
 		j := applyPut(tx, put)
 		tx.Audit(auditPut(tx, put, txn.ChangedJob(j)))
 	}
+	var deleted []*txn.Job
 	for _, d := range command.Deletes {
 		j := tx.JobNamed(d.Name)
 		if j == nil {
@@ -46,8 +48,10 @@ func writeJobs(tx *txn.Tx, command *orrerypb.WriteJobs) *orrerypb.Answer {
 		starts.Settle(tx, j, d.Settle)
 		life.RemoveJob(tx, j, orrery.ReasonDeleted)
 		tx.Audit(auditDelete(tx, d, txn.ChangedJob(j)))
+		deleted = append(deleted, j)
 	}
 	tx.DeferDeletes = false
+	alerts.KeepLastWebhooks(tx, deleted...)
 	// Only now do all the jobs exist that the new versions list in wait_for.
 	for _, put := range command.Puts {
 		if j := tx.JobNamed(put.Job.GetName()); j != nil {

@@ -55,6 +55,9 @@ func RemoveJob(tx *txn.Tx, j *txn.Job, reason orrery.Reason) {
 			abandon(tx, x)
 		}
 	}
+	if !tx.DeferDeletes { // a list does that once for all its jobs
+		alerts.KeepLastWebhooks(tx, j)
+	}
 	for _, version := range catalog.KeptVersions(tx.KV, j.Uid, j.Oldest, j.Version) {
 		history.DropVersionIfUnused(tx, j, version)
 	}

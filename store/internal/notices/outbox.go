@@ -3,6 +3,7 @@
 package notices
 
 import (
+	"iter"
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/feature"
@@ -20,7 +21,11 @@ const MaxRows = 10_000
 // EventDropped is the kind of the event for a row that a full outbox has dropped.
 const EventDropped = "notification_dropped"
 
-var rowScope = peek.FieldOf((*orrerypb.Notification)(nil), "scope")
+var (
+	rowScope   = peek.FieldOf((*orrerypb.Notification)(nil), "scope")
+	rowUID     = peek.FieldOf((*orrerypb.Notification)(nil), "uid")
+	rowWebhook = peek.FieldOf((*orrerypb.Notification)(nil), "webhook")
+)
 
 // Table is the outbox as the teams share it. A row's age is its key.
 var Table = &kv.Table{Space: records.Notifications.Prefix, Read: func(key, value string) (kv.Row, bool) {
@@ -76,6 +81,26 @@ func (o Outbox) Redate(move func(ns *int64)) {
 		move(&n.AtNs)
 		o.KV.Put(key, records.Encode(n))
 	}
+}
+
+// OwnRows yields the rows for the own webhooks of the jobs that selects chooses by their uids, the newest first. The
+// outbox must not change meanwhile.
+func (o Outbox) OwnRows(selects func(uid uint64) bool) iter.Seq[*orrerypb.Notification] {
+	return func(yield func(*orrerypb.Notification) bool) {
+		o.KV.ScanDown(records.Notifications.Prefix, "", func(_, value string) bool {
+			if !selects(peek.Number(value, rowUID)) || !peek.HasAny(value, rowWebhook) {
+				return true
+			}
+			n := new(orrerypb.Notification)
+			records.Decode(value, n)
+			return yield(n)
+		})
+	}
+}
+
+// Replace stores a changed row under its id.
+func (o Outbox) Replace(n *orrerypb.Notification) {
+	o.KV.Put(records.Notifications.Key(n.Id), records.Encode(n))
 }
 
 // Commands has the commands with which the leader records what it has sent.
