@@ -10,7 +10,8 @@ import (
 )
 
 // giveUpDeleted repeats [backend.GiveUp] for the deleted members in each term that this server leads, until ctx ends.
-// The request that deletes a member informs only the leader of that moment, whose term may end before the member's lease.
+// It covers the deletions that only gossip knows, because the state could not record them: those without a leader, and
+// those during an upgrade. The status monitor gives up the others.
 func (m *clusterMember) giveUpDeleted(ctx context.Context) {
 	var doneIn map[string]uint64 // the term, by member
 	for tick := time.Tick(time.Second); ; {

@@ -47,9 +47,7 @@ type Backend interface {
 	Join(context.Context) error
 	// Remove removes a member that will not return.
 	Remove(ctx context.Context, member string) error
-	// GiveUp has a member's attempts declared lost when its lease has run out, even with on_lost: wait. It only works
-	// on the leader, and ends with its term or the member's return.
-	GiveUp(member string)
+	status.Abandoner
 
 	// Servers only: the raft servers and, on the leader, their removal and the transfer of leadership.
 	Peers() ([]api.Peer, error)

@@ -7,6 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -258,7 +259,7 @@ func removeMember(c *call) error {
 
 // removeRemote removes a remote worker. m is empty if that is not listed.
 func removeRemote(c *call, m api.Member, w *orrerypb.WorkerRecord) error {
-	awaited, _ := hasOpenExecution(c, w.GetName()) // a key must be voided even if this fails
+	awaited, _ := c.client().HasOpenExecution(w.GetName()) // a key must be voided even if this fails
 	err := c.client().RemoveWorker(w)
 	if err == nil && awaited {
 		warnOfLostAttempts(c, w.GetName())
@@ -273,13 +274,17 @@ func warnOfLostAttempts(c *call, member string) {
 		"the same time")
 }
 
+func warnOfWaitingAttempts(c *call, member string) {
+	c.client().Warn("", "attempts with on_lost: wait may still wait for "+member+": repeat this when there is a leader")
+}
+
 // removeAbsent removes a member of the gossip that is not alive, and ends the wait of its attempts. unknown is the
 // error for one that is not listed, and is returned if nothing else is left of it.
 func removeAbsent(c *call, m api.Member, unknown error) error {
-	awaited, err := hasOpenExecution(c, m.Name)
+	awaited, err := c.client().HasOpenExecution(m.Name)
 	if err != nil || (awaited && c.api.backend.Leader() == "") { // a cluster without a leader must be repairable
 		awaited = false
-		c.client().Warn("", "attempts with on_lost: wait may still wait for "+m.Name+": repeat this when there is a leader")
+		warnOfWaitingAttempts(c, m.Name)
 	}
 	mayVote := unknown != nil || m.Server
 	if mayVote || awaited {
@@ -297,6 +302,9 @@ func removeAbsent(c *call, m api.Member, unknown error) error {
 	if awaited { // first, since a remote worker may get the name next
 		c.api.backend.GiveUp(m.Name)
 		warnOfLostAttempts(c, m.Name)
+		if err := status.RecordDeletion(c.client(), m.Name); err != nil {
+			warnOfWaitingAttempts(c, m.Name)
+		}
 	}
 	if unknown == nil {
 		return c.reply(m, c.api.backend.Remove(c.r.Context(), m.Name))
@@ -307,18 +315,6 @@ func removeAbsent(c *call, m api.Member, unknown error) error {
 		return c.json(http.StatusOK, removed(m, m.Name))
 	}
 	return withSpelling(c, m.Name, unknown)
-}
-
-// hasOpenExecution reports whether an open execution has had an attempt on a member.
-func hasOpenExecution(c *call, member string) (bool, error) {
-	search := &orrerypb.ListExecutionsRequest{Open: true, Member: member, Limit: 1}
-	for {
-		found, more, err := c.client().SearchExecutions(search)
-		if err != nil || len(found) > 0 || more == 0 {
-			return len(found) > 0, err
-		}
-		search.Before = more
-	}
 }
 
 // removeDisplaced removes a remote worker whose name an alive member of the gossip has taken.

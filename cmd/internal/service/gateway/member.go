@@ -276,3 +276,15 @@ func (c *Client) Listed() func(name string) bool {
 	})
 	return func(name string) bool { return names()[name] }
 }
+
+// HasOpenExecution reports whether an open execution has had an attempt on a member.
+func (c *Client) HasOpenExecution(member string) (bool, error) {
+	search := &orrerypb.ListExecutionsRequest{Open: true, Member: member, Limit: 1}
+	for {
+		found, more, err := c.SearchExecutions(search)
+		if err != nil || len(found) > 0 || more == 0 {
+			return len(found) > 0, err
+		}
+		search.Before = more
+	}
+}

@@ -34,6 +34,7 @@ type cluster struct {
 	status   map[string]int // of the members; absent: gossip has forgotten it
 	broken   map[string]string
 	failing  []gateway.Undelivered
+	givenUp  []string
 	memory   *api.MemoryUse // of a
 	listing  time.Duration
 	elected  time.Time

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
@@ -64,6 +65,11 @@ func (m memory) sighting(id string) *orrerypb.Sighting {
 		return nil
 	}
 	return seen
+}
+
+// endsElsewhere reports whether a sighting stands for no finding or concern, so that their absence does not end it.
+func (m memory) endsElsewhere(id string) bool {
+	return m.sighting(id) != nil && strings.HasPrefix(id, deletionPrefix)
 }
 
 // startOf returns when a problem began, or the zero time if that is not recorded.
@@ -171,7 +177,7 @@ func (r *Reporter) recordProblems(c *gateway.Client, v survey, findings []api.Fi
 	for _, id := range slices.Sorted(maps.Keys(v.memory.known)) {
 		t, _ := topicOf(api.Finding{ID: id})
 		mayShowLater := t == unsentSnapshot && r.knowsLittle()
-		if v.memory.known[id].Sighting != nil && !isPresent[id] && !mayShowLater {
+		if v.memory.known[id].Sighting != nil && !isPresent[id] && !mayShowLater && !v.memory.endsElsewhere(id) {
 			ended = append(ended, id)
 		}
 	}

@@ -12,10 +12,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-func TestDeletingAForgottenMemberEndsTheWaitForIt_long(t *testing.T) {
-	longtest.Only(t)
-	t.Parallel()
-	c := newWorkshop(t, 1, 1, lostAfter)
+// deleteForgotten deletes a member that gossip has forgotten, while an attempt of the job patient waits for it.
+func deleteForgotten(t *testing.T, c *cluster) {
 	c.put(api.Job{
 		Name: "patient", Schedule: "@manually", Tags: map[string]string{"who": "m2"}, OnLost: "wait",
 		Executor: "shell", ExecutorConfig: c.command("takes=1h"), KillGrace: api.DurationOrDefault(time.Second),
@@ -37,6 +35,30 @@ func TestDeletingAForgottenMemberEndsTheWaitForIt_long(t *testing.T) {
 		t.Fatalf("m2 is not forgotten: %+v", members)
 	}
 	c.call("DELETE", "/v1/members/m2", nil, nil)
+}
+
+func TestDeletingAForgottenMemberEndsTheWaitForIt_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	c := newWorkshop(t, 1, 1, lostAfter)
+	deleteForgotten(t, c)
+	if x := c.ended("patient"); x.State != "lost" {
+		t.Errorf("it ended as %s, want lost", x.State)
+	}
+}
+
+func TestARestartedLeaderEndsTheWaitForADeletedMember_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	c := newWorkshop(t, 1, 1, 15*time.Second) // the leader restarts sooner
+	deleteForgotten(t, c)
+	if err := c.Member("m1").PowerLoss(); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Member("m1").Start(); err != nil {
+		t.Fatal(err)
+	}
+	c.ready()
 	if x := c.ended("patient"); x.State != "lost" {
 		t.Errorf("it ended as %s, want lost", x.State)
 	}
