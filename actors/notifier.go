@@ -341,7 +341,7 @@ func (n *Notifier) answered(m *delivery.Message, result NotifyDone) {
 func (n *Notifier) jobRead(read JobRead) {
 	notify := read.Record.GetJob().GetNotify()
 	current := delivery.Webhooks{
-		Job: read.State.GetName(), Before: notify.GetBefore(), After: notify.GetAfter(),
+		Before: notify.GetBefore(), After: notify.GetAfter(),
 		Admin: read.Record.GetAdmin(), Scope: read.State.GetScope(),
 	}
 	m := n.queues.UnderWay(read.Ref)

@@ -39,7 +39,6 @@ type Message struct {
 	line       *line
 	deliveries []*delivery // the first is what it is about; a summary has more
 	deadline   actor.Uptime
-	owner      string // as in [orrerypb.Delivery]
 }
 
 // ID returns the id of the row that the message is about.
@@ -55,7 +54,7 @@ func (m *Message) Try() uint64 { return m.try }
 func (m *Message) Row() *orrerypb.Notification {
 	first, r := m.deliveries[0], m.line.receiver
 	row := proto.CloneOf(first.row.stored)
-	row.Delivery = &orrerypb.Delivery{Try: m.try, Owner: m.owner}
+	row.Delivery = &orrerypb.Delivery{Try: m.try}
 	if row.GetWebhook() == nil {
 		row.Delivery.Receiver = r.id
 	}

@@ -33,7 +33,6 @@ func digest(text string) string {
 
 // Webhooks are the own webhooks of a job. A nil one stays as it is in the job's rows.
 type Webhooks struct {
-	Job           string // its current name
 	Before, After *orrerypb.Webhook
 	Admin         bool   // an admin has written them
 	Scope         string // of the job; the rows of another scope keep their webhooks
@@ -73,9 +72,6 @@ func (q *Queues) MayBeOutdated(m *Message) bool {
 func (q *Queues) Recall(m *Message, current Webhooks) bool {
 	r := m.deliveries[0].row
 	if r.isEvicted || !r.isReplacedBy(current) {
-		if proto.Equal(current.forRow(r.stored), r.stored.GetWebhook()) {
-			m.owner = current.Job
-		}
 		return false
 	}
 	q.land(m)

@@ -39,7 +39,7 @@ func TestAQuestionReachesPeopleAndRaisesNoAlert(t *testing.T) {
 	})
 	for i, digest := range []string{"old", "new"} {
 		done := h.notify(&orrerypb.Notification{
-			Id: uint64(i + 1), Kind: gate.NotificationAsked, Job: "backup", Execution: 42,
+			Id: uint64(i + 1), Kind: gate.NotificationAsked, Job: "backup", Uid: 1, Execution: 42,
 			Record: &orrerypb.ExecutionRecord{Approval: &orrerypb.Approval{Digest: digest}},
 		})
 		if done.Err != "" {

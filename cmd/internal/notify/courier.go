@@ -207,7 +207,7 @@ func (c *courier) observe(ctx context.Context, to subscriber, err error) error {
 		return ctx.Err()
 	}
 	if err != nil || len(c.refusals.at) == 0 { // a refusal stays listed while its incident waits
-		c.sender.failures.observe(to.destination, err, time.Now())
+		c.sender.failures.observe(to.destination, err)
 	}
 	if orrery.CodeOf(err) == orrery.Invalid {
 		c.sender.cfg.Log.Warn("a receiver has refused an alert", "receiver", to.destination.receiver.name, "error", err)

@@ -36,7 +36,7 @@ func (s *Sender) Receivers(ctx context.Context) ([]api.Receiver, error) {
 		return nil, err
 	}
 	s.failures.forgetFormer(entries)
-	s.forgetReplacedOwners(ctx)
+	s.followJobs(ctx)
 	latest := map[string]gateway.Undelivered{}
 	for _, u := range s.failures.list(time.Now()) {
 		if u.At.After(latest[u.Receiver].At) {
@@ -152,7 +152,7 @@ func (s *Sender) Test(ctx context.Context, name, to string, events orrery.News) 
 	if e.Error != "" {
 		return result, nil
 	}
-	s.forgetReplacedOwners(ctx)
+	s.followJobs(ctx)
 	to = cmp.Or(to, s.failures.failingAddress(name))
 	e.alone.Link = s.hooks.Load().Link
 	e.alone.Cluster = s.clusterName()

@@ -25,8 +25,8 @@ func state(job orrery.Job) func(context.Context, *orrerypb.Request) (*orrerypb.R
 	return func(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 		response := &orrerypb.Response{Answer: &orrerypb.Answer{}}
 		switch {
-		case r.GetGetJob() != nil:
-			response.Jobs = []*orrerypb.JobView{{Record: &orrerypb.JobRecord{Job: wire.FromJob(job)}}}
+		case r.GetGetJob() != nil, r.GetListJobs() != nil:
+			response.Jobs = []*orrerypb.JobView{{Record: &orrerypb.JobRecord{Uid: 1, Job: wire.FromJob(job)}}}
 		default:
 			_, record := failed("\x1b[31mdisk\x1b[0m full <@everyone>\n")
 			response.Executions = []*orrerypb.ExecutionRecord{record}

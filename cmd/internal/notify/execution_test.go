@@ -39,6 +39,7 @@ func failed(output string) (*orrerypb.Notification, *orrerypb.ExecutionRecord) {
 		Id:        7,
 		Kind:      "after",
 		Job:       "backup",
+		Uid:       1,
 		Execution: 42,
 		Outcome:   uint32(orrery.OutcomeFailed),
 		Reason:    "exit",

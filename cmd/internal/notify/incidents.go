@@ -106,7 +106,7 @@ func (s *Sender) Lead(ctx context.Context, survey func() incident.Survey) error 
 		receivers.add(owner)
 	}
 	s.failures.forget(func(to destination) bool {
-		return to.job == "" && to.address != "" && !receivers.hasMailbox(to.address)
+		return to.job == 0 && to.address != "" && !receivers.hasMailbox(to.address)
 	})
 	receivers.addGone(known)
 	when := func(scope string) orrery.News { return scopes[scope].Notifies(hooks.Wants()).When }
@@ -218,7 +218,7 @@ func (s *Sender) subscribers(ctx context.Context, hooks Hooks, scopes map[string
 			e := s.entryOf(ctx, i, service)
 			to := subscriber{destination: destination{receiver: e.identity(), scope: scope}, service: e.alone.Services[0]}
 			if e.Error != "" {
-				s.failures.observe(to.destination, errors.New(e.Error), time.Now())
+				s.failures.observe(to.destination, errors.New(e.Error))
 				r.unreadable = append(r.unreadable, e.Name)
 				continue
 			}

@@ -23,6 +23,7 @@ func late(id uint64) *orrerypb.Notification {
 		Id:   id,
 		Kind: store.NotificationLate,
 		Job:  "backup",
+		Uid:  1,
 		AtNs: ended.UnixNano(),
 		Forecast: &orrerypb.Forecast{
 			Job:        "backup",

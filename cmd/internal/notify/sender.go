@@ -281,16 +281,10 @@ func (s *Sender) answer(n *orrerypb.Notification) any {
 	return routedTo(n, targets)
 }
 
-// sendOwn sends a notification to the job's own webhook. The status hides a failure from before the job's last edit, which may
-// have removed that webhook. So if the job still has it, a failure is dated now, and listed under the job's current name.
+// sendOwn sends a notification to the job's own webhook.
 func (s *Sender) sendOwn(ctx context.Context, n *orrerypb.Notification) error {
 	to := destination{webhook: hash(n.GetWebhook().GetUrl())}
-	err := s.failures.tried(n, to, s.send(ctx, n, wire.ToWebhook(n.GetWebhook())))
-	to.job = n.GetDelivery().GetOwner()
-	if to.job != "" {
-		s.failures.observe(to, err, time.Now())
-	}
-	return err
+	return s.failures.tried(n, to, s.send(ctx, n, wire.ToWebhook(n.GetWebhook())))
 }
 
 // resultOf returns the result of a try. An error with code Invalid is final.

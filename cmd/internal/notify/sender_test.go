@@ -28,7 +28,10 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	// The goroutine of a closed state ends only at its next tick.
+	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("github.com/tidwall/buntdb.(*DB).backgroundManager"))
+}
 
 // timeout is far beyond what any test needs on any machine.
 const timeout = 2 * time.Minute

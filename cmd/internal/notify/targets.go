@@ -107,7 +107,7 @@ func (s *Sender) ownerTargets(n *orrerypb.Notification, hooks Hooks, r *report) 
 			route.Cause = fmt.Sprint("output ", r.id)
 		}
 		all = append(all, target{Route: route, gets: gets, send: func(ctx context.Context) error {
-			s.failures.forgetFormerOwners(n.GetJob(), addresses)
+			s.failures.forgetFormerOwners(n.GetUid(), addresses)
 			err := invalid
 			if err == nil {
 				err = s.tell(ctx, mailTo(address), n)

@@ -2,6 +2,7 @@ package notify
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -40,17 +41,17 @@ type failures struct {
 
 // destination is one receiver of one job's events, or one receiver of incidents.
 type destination struct {
-	job      string   // "": it is about incidents
+	job      uint64   // its uid, which a rename keeps; 0: it is about incidents
 	scope    string   // whose receiver of incidents it is
 	address  string   // of an owner
 	receiver identity // zero: the job's own webhook
 	webhook  uint32   // the hash of the URL of its own webhook
 }
 
-// label names the receiver in the log.
-func (to destination) label() string {
+// label names the receiver in the log. job is the name of its job.
+func (to destination) label(job string) string {
 	if to.receiver.name == "" {
-		return "webhook of job " + to.job
+		return "webhook of job " + job
 	}
 	return strings.TrimSpace(to.receiver.name + " " + to.address)
 }
@@ -60,7 +61,8 @@ type identity struct{ name, secret string }
 
 type failure struct {
 	gateway.Undelivered
-	final bool // it is not tried again
+	final   bool   // it is not tried again
+	webhook uint32 // the [digestOf] the job's own webhook
 }
 
 func (one failure) keepsFailing() bool { return !one.final && one.At.Sub(one.Since) >= failingAfter }
@@ -70,19 +72,14 @@ func (one failure) keepsFailing() bool { return !one.final && one.At.Sub(one.Sin
 func (f *failures) tried(n *orrerypb.Notification, to destination, err error) error {
 	rows := append([]*orrerypb.Notification{n}, n.GetDelivery().GetOthers()...)
 	if err == nil {
-		var jobs []string
-		for _, row := range rows {
-			jobs = append(jobs, row.GetJob())
-		}
-		f.delivered(to, jobs...)
+		f.delivered(to, rows...)
 		return nil
 	}
 	if orrery.CodeOf(err) != orrery.Invalid {
 		rows = append(rows, n.GetDelivery().GetWaiting()...)
 	}
 	for _, row := range rows {
-		to.job = row.GetJob()
-		f.failed(to, withLoss(err, row), wire.Time(row.GetAtNs()), time.Now())
+		f.failed(to, row, withLoss(err, row), time.Now())
 	}
 	return withLoss(err, n)
 }
@@ -95,27 +92,28 @@ func withLoss(err error, n *orrerypb.Notification) error {
 	return orrery.Invalidf("%v, so the message about execution %d was dropped", err, n.GetExecution())
 }
 
-// observe records how a try has ended. made is when its notification was made.
-func (f *failures) observe(to destination, err error, made time.Time) {
+// observe records how a try to send an incident has ended.
+func (f *failures) observe(to destination, err error) {
 	if err == nil {
-		f.delivered(to, to.job)
+		f.delivered(to, nil)
 	} else {
-		f.failed(to, err, made, time.Now())
+		f.failed(to, nil, err, time.Now())
 	}
 }
 
 // delivered ends the failures of a receiver. What it has refused of other jobs stays, as the fault may be theirs: a
-// wrong owner_email, for example.
-func (f *failures) delivered(to destination, jobs ...string) {
+// wrong owner_email, for example. A nil row stands for an incident.
+func (f *failures) delivered(to destination, rows ...*orrerypb.Notification) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for _, job := range jobs {
-		to.job = job
+	label := to.label(rows[0].GetJob())
+	for _, row := range rows {
+		to.job = row.GetUid()
 		delete(f.of, to)
 	}
-	if f.logged[to.label()] {
-		delete(f.logged, to.label())
-		f.log.Info("notification receiver has recovered", "receiver", to.label())
+	if f.logged[label] {
+		delete(f.logged, label)
+		f.log.Info("notification receiver has recovered", "receiver", label)
 	}
 	if to.receiver.name != "" {
 		maps.DeleteFunc(f.of, func(d destination, one failure) bool {
@@ -124,18 +122,22 @@ func (f *failures) delivered(to destination, jobs ...string) {
 	}
 }
 
-func (f *failures) failed(to destination, err error, made, now time.Time) {
+// failed records that a receiver has not taken a row, or an incident if row is nil.
+func (f *failures) failed(to destination, row *orrerypb.Notification, err error, now time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	to.job = row.GetUid()
 	one, known := f.of[to]
 	if !known && len(f.of) >= maxFailures {
 		return
 	}
 	if !known {
-		one.Undelivered = gateway.Undelivered{Job: to.job, Scope: to.scope, Receiver: to.receiver.name, Since: now}
+		one.Undelivered = gateway.Undelivered{Job: row.GetJob(), Scope: to.scope, Receiver: to.receiver.name, Since: now}
 	}
 	one.final = orrery.CodeOf(err) == orrery.Invalid
-	if made.After(one.Made) {
+	one.webhook = digestOf(row.GetWebhook())
+	one.Deleted = false // a restore may have brought the job back
+	if made := wire.Time(row.GetAtNs()); made.After(one.Made) {
 		one.Made = made
 	}
 	one.Err, one.At = err.Error(), now
@@ -143,14 +145,14 @@ func (f *failures) failed(to destination, err error, made, now time.Time) {
 		f.of, f.logged = map[destination]failure{}, map[string]bool{}
 	}
 	f.of[to] = one
-	if one.keepsFailing() && !f.logged[to.label()] && len(f.logged) < maxFailures {
-		f.logged[to.label()] = true
-		f.log.Warn("notification receiver keeps failing", "receiver", to.label(), "error", err)
+	if label := to.label(row.GetJob()); one.keepsFailing() && !f.logged[label] && len(f.logged) < maxFailures {
+		f.logged[label] = true
+		f.log.Warn("notification receiver keeps failing", "receiver", label, "error", err)
 	}
 }
 
 // forgetFormerOwners forgets the failures of the addresses that no longer own a job.
-func (f *failures) forgetFormerOwners(job string, owners []string) {
+func (f *failures) forgetFormerOwners(job uint64, owners []string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	maps.DeleteFunc(f.of, func(to destination, _ failure) bool {
@@ -213,35 +215,83 @@ func (s *Sender) Undelivered() []gateway.Undelivered {
 	if current, err := s.entries(ctx); err == nil {
 		s.failures.forgetFormer(current)
 	}
-	s.forgetReplacedOwners(ctx)
+	s.followJobs(ctx)
 	return s.failures.list(time.Now())
 }
 
-// forgetReplacedOwners forgets the refusals of addresses that their jobs no longer name. No retry would end those.
-func (s *Sender) forgetReplacedOwners(ctx context.Context) {
-	for _, job := range s.failures.jobsWithRefusedOwners() {
-		found, _ := s.read(ctx, &orrerypb.Request{ // without it, the refusal stays
-			Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: job}},
-		})
+// jobsPerRead is how many jobs one read of the state returns to [Sender.followJobs].
+const jobsPerRead = 200
+
+// followJobs brings the failures up to date with the renames, edits and deletions of their jobs.
+func (s *Sender) followJobs(ctx context.Context) {
+	for uids := range slices.Chunk(s.failures.jobs(), jobsPerRead) {
+		request := &orrerypb.ListJobsRequest{Part: &orrerypb.ListPart{Ids: uids}}
+		found, err := s.read(ctx, &orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: request}})
+		if err != nil { // the failures stay as they are
+			return
+		}
+		jobs := map[uint64]*orrerypb.JobRecord{}
+		for _, uid := range uids {
+			jobs[uid] = nil
+		}
 		for _, view := range found.GetJobs() {
-			addresses, _ := s.hooks.Load().Mail.owners(view.GetRecord().GetJob().GetOwnerEmail())
-			if addresses != nil { // otherwise the owner may be its scope's
-				s.failures.forgetFormerOwners(job, addresses)
-			}
+			jobs[view.GetRecord().GetUid()] = view.GetRecord()
+		}
+		s.failures.follow(jobs, s.hooks.Load().Mail)
+	}
+}
+
+// jobs returns the uids of the jobs that have failures, and are not known to be deleted.
+func (f *failures) jobs() (uids []uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for to, one := range f.of {
+		if to.job != 0 && !one.Deleted {
+			uids = append(uids, to.job)
+		}
+	}
+	slices.Sort(uids)
+	return slices.Compact(uids)
+}
+
+// follow gives the failures of some jobs their current names, and forgets those of the webhooks and owners that the jobs
+// no longer have. No retry would end a refusal of those. The record of a deleted job is nil.
+func (f *failures) follow(jobs map[uint64]*orrerypb.JobRecord, mail Mail) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for to, one := range f.of {
+		switch record, isRead := jobs[to.job]; {
+		case !isRead:
+		case record == nil:
+			one.Deleted = true
+			f.of[to] = one
+		case one.isOfFormerWebhook(record), one.final && to.isFormerOwner(record, mail):
+			delete(f.of, to)
+		default:
+			one.Job = record.GetJob().GetName()
+			f.of[to] = one
 		}
 	}
 }
 
-// maxOwnerLookups bounds the jobs that one status reads for that.
-const maxOwnerLookups = 100
+// isOfFormerWebhook reports whether a failure is that of a job's own webhook, which an edit has changed or removed since.
+func (one failure) isOfFormerWebhook(record *orrerypb.JobRecord) bool {
+	notify := record.GetJob().GetNotify()
+	return one.Receiver == "" && wire.Nanos(one.Made) < record.GetUpdatedNs() &&
+		one.webhook != digestOf(notify.GetBefore()) && one.webhook != digestOf(notify.GetAfter())
+}
 
-func (f *failures) jobsWithRefusedOwners() (jobs []string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for to, one := range f.of {
-		if to.job != "" && to.address != "" && one.final && len(jobs) < maxOwnerLookups {
-			jobs = append(jobs, to.job)
-		}
+// isFormerOwner reports whether the destination is an address, and the job now names others. The owner of a job that names
+// none may be its scope's.
+func (to destination) isFormerOwner(record *orrerypb.JobRecord, mail Mail) bool {
+	if to.address == "" {
+		return false
 	}
-	return jobs
+	addresses, _ := mail.owners(record.GetJob().GetOwnerEmail())
+	return addresses != nil && !slices.Contains(addresses, to.address)
+}
+
+// digestOf tells webhooks apart by their URLs, headers and payloads.
+func digestOf(hook *orrerypb.Webhook) uint32 {
+	return hash(fmt.Sprint(hook.GetUrl(), hook.GetHeaders(), hook.GetPayload()))
 }

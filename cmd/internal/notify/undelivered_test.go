@@ -51,15 +51,15 @@ func TestJobsThatWaitForAFailingReceiverAreListed(t *testing.T) {
 	h := open(t, Hooks{}, nil)
 	to := destination{receiver: identity{name: "config:webhook"}}
 	n := end(1, orrery.OutcomeFailed)
-	n.Delivery = &orrerypb.Delivery{Waiting: []*orrerypb.Notification{{Job: "payroll"}}}
+	n.Delivery = &orrerypb.Delivery{Waiting: []*orrerypb.Notification{{Job: "payroll", Uid: 2}}}
 	down := errors.New("503")
 	_ = h.failures.tried(n, to, down)
-	for _, job := range []string{"backup", "payroll"} {
-		to.job = job
-		h.failures.failed(to, down, time.Time{}, time.Now().Add(failingAfter))
+	for _, row := range append(n.Delivery.Waiting, n) {
+		h.failures.failed(to, row, down, time.Now().Add(failingAfter))
 	}
-	if left := h.failures.list(time.Now()); len(left) != 2 {
-		t.Errorf("listed %+v", left)
+	h.failures.follow(map[uint64]*orrerypb.JobRecord{2: {Job: &orrerypb.Job{Name: "wages"}}}, Mail{})
+	if left := h.failures.list(time.Now()); len(left) != 2 || (left[0].Job != "wages" && left[1].Job != "wages") {
+		t.Errorf("after a rename, listed %+v", left)
 	}
 	_ = h.failures.tried(n, to, nil)
 	if left := h.failures.list(time.Now()); len(left) > 0 {
@@ -95,10 +95,9 @@ func TestTheFailureOfAnOwnWebhookFollowsItsURL(t *testing.T) {
 	start := end(1, orrery.OutcomeNone)
 	start.Kind = "before"
 	start.Webhook = &orrerypb.Webhook{Url: url}
-	start.Delivery = &orrerypb.Delivery{Owner: start.Job}
 	h.notify(start)
-	if left := h.Undelivered(); len(left) != 1 || !left[0].Made.After(ended) {
-		t.Errorf("the job still has that webhook, so no edit may hide %+v", left)
+	if left := h.Undelivered(); len(left) != 1 {
+		t.Errorf("after a refused start: %+v", left)
 	}
 	h.post(orrery.Webhook{URL: url})
 	if left := h.Undelivered(); len(left) > 0 {
@@ -108,8 +107,9 @@ func TestTheFailureOfAnOwnWebhookFollowsItsURL(t *testing.T) {
 
 func TestARefusedSummaryNamesEachJobsOwnExecution(t *testing.T) {
 	var f failures
-	other := &orrerypb.Notification{Job: "report", Execution: 8}
-	n := &orrerypb.Notification{Job: "backup", Execution: 7, Delivery: &orrerypb.Delivery{Others: []*orrerypb.Notification{other}}}
+	other := &orrerypb.Notification{Job: "report", Uid: 2, Execution: 8}
+	n := &orrerypb.Notification{Job: "backup", Uid: 1, Execution: 7}
+	n.Delivery = &orrerypb.Delivery{Others: []*orrerypb.Notification{other}}
 	_ = f.tried(n, destination{receiver: identity{name: "chat"}}, orrery.Invalidf("410 Gone"))
 	errs := map[string]string{}
 	for _, left := range f.list(time.Now()) {

@@ -121,7 +121,8 @@ type Standing struct {
 
 // Undelivered is the latest notification of a job, or the latest incident, that a receiver did not take.
 type Undelivered struct {
-	Job      string    // "": it is an incident
+	Job      string    // its current name; "": it is an incident
+	Deleted  bool      // the job is gone, and another may have its name
 	Scope    string    // whose receiver of incidents it is; "": the cluster's
 	Receiver string    // its name in the list of receivers; "": the job's own webhook
 	Made     time.Time // when the notification was made

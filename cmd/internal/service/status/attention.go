@@ -372,19 +372,16 @@ func (s *survey) addRecordedTriggers() {
 	}
 }
 
-// addUndelivered adds one concern for each job, which names all of its failing receivers. An edit of a job may
-// have cured its own webhook.
+// addUndelivered adds one concern for each job, which names all of its failing receivers.
 func (s *survey) addUndelivered(all []gateway.Undelivered) {
-	all = slices.DeleteFunc(all, func(u gateway.Undelivered) bool { return !s.focus.has(u.Job) })
+	all = slices.DeleteFunc(all, func(u gateway.Undelivered) bool { return u.Deleted || !s.focus.has(u.Job) })
 	slices.SortFunc(all, func(a, b gateway.Undelivered) int {
 		return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.Job, b.Job), cmp.Compare(a.Receiver, b.Receiver))
 	})
 	ofJob := map[string]*concern{}
 	for _, u := range all[:min(len(all), maxChecked)] {
 		view, own := s.watched(u.Job), u.Receiver == ""
-		record := view.GetRecord()
-		if view == nil || wire.Nanos(u.Made) < record.GetCreatedNs() ||
-			(own && wire.Nanos(u.Made) < record.GetUpdatedNs()) {
+		if view == nil || wire.Nanos(u.Made) < view.GetRecord().GetCreatedNs() {
 			continue
 		}
 		k := ofJob[u.Job]
