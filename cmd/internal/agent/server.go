@@ -84,11 +84,21 @@ func (m *clusterMember) notifyConfig(hooks notify.Hooks) notify.Config {
 		Deliver: func(msg any) { m.host.Post(actors.NotifierName, msg) },
 		Cluster: func() string { return m.file.get().Cluster },
 		Leads:   func() bool { return m.leader.get() == m.name },
+		Term:    m.leadingTerm,
 		Told:    decodeTold(m.file.get().Told),
 		SaveTold: func(all []*orrerypb.RecordTold) {
 			m.save("after a restart, an alert about the lost leader may stay open", func(s *memberState) { s.Told = encodeTold(all) })
 		},
 	}
+}
+
+// leadingTerm returns the term in which this server leads, or 0.
+func (m *clusterMember) leadingTerm() uint64 {
+	leader, term := m.raft.Leader()
+	if leader != m.name {
+		return 0
+	}
+	return term
 }
 
 // encodeTold returns a word for each record.

@@ -27,7 +27,7 @@ type entry struct {
 	secret string // its URL and credentials
 }
 
-func (e entry) identity() identity { return identity{e.Name, e.secret} }
+func (e entry) identity() identity { return identity{e.Name, hash(e.secret)} }
 
 // Receivers lists the receivers of this member, of the cluster and of all scopes. It leaves out the jobs' own webhooks.
 func (s *Sender) Receivers(ctx context.Context) ([]api.Receiver, error) {
@@ -35,6 +35,7 @@ func (s *Sender) Receivers(ctx context.Context) ([]api.Receiver, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.recallRefusals(ctx)
 	s.failures.forgetFormer(entries)
 	s.followJobs(ctx)
 	latest := map[string]gateway.Undelivered{}
@@ -152,6 +153,7 @@ func (s *Sender) Test(ctx context.Context, name, to string, events orrery.News) 
 	if e.Error != "" {
 		return result, nil
 	}
+	s.recallRefusals(ctx)
 	s.followJobs(ctx)
 	to = cmp.Or(to, s.failures.failingAddress(name))
 	e.alone.Link = s.hooks.Load().Link
@@ -168,6 +170,7 @@ func (s *Sender) Test(ctx context.Context, name, to string, events orrery.News) 
 	}
 	s.holds.end(e.alone)
 	s.failures.forget(func(d destination) bool { return d.receiver.name == name && (d.address == "" || d.address == to) })
+	s.recordRefusals(ctx)
 	return result, nil
 }
 

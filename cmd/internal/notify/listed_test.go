@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
@@ -33,6 +34,7 @@ type leader struct {
 	sender   *notify.Sender
 	answers  chan any
 	url      string
+	path     string // of the shared webhook
 	repaired atomic.Bool
 }
 
@@ -58,8 +60,9 @@ func (l *leader) failOver() {
 	cfg := notify.Config{
 		Self: memserver.Name, Network: network.System(), Log: slog.New(slog.DiscardHandler), Ask: l.server.Host.Ask,
 		Deliver: func(answer any) { l.answers <- answer },
+		Term:    func() uint64 { return 1 },
 	}
-	cfg.Hooks.After.URL = l.url
+	cfg.Hooks.After.URL = l.url + l.path
 	l.sender = notify.New(cfg)
 	l.t.Cleanup(l.sender.Close)
 }
@@ -162,4 +165,47 @@ func TestACorrectionEndsTheFailureOfAnOwnWebhook(t *testing.T) {
 	l.send("backup", true)
 	l.put("backup", "true", "new")
 	l.lists("after the correction", "")
+}
+
+func TestARefusalIsListedUnderEachLeaderUntilItIsCured(t *testing.T) {
+	for name, c := range map[string]struct {
+		isOwn bool
+		cure  func(*leader)
+	}{
+		"a delivery":                   {false, func(l *leader) { l.send("backup", false) }},
+		"a delivery to an own webhook": {true, func(l *leader) { l.send("backup", true) }},
+		"a test": {false, func(l *leader) {
+			_, _ = l.sender.Test(t.Context(), "config:webhook", "", orrery.NewsFailure)
+		}},
+		"another address":     {false, func(l *leader) { l.path = "/new"; l.failOver() }},
+		"another own webhook": {true, func(l *leader) { l.put("backup", "true", "new") }},
+		"a deletion":          {false, func(l *leader) { l.call("DELETE", "jobs/backup", "") }},
+	} {
+		l := newLeader(t, store.Version)
+		l.put("backup", "true", "old")
+		l.send("backup", c.isOwn)
+		l.failOver()
+		l.put("backup", "false", "old")
+		l.lists("before "+name, "backup")
+		l.failOver()
+		l.repaired.Store(true)
+		c.cure(l)
+		l.lists("after "+name, "")
+		known, err := gateway.New(l, gateway.Options{}).AsMember(t.Context()).KnownProblems()
+		if err != nil || len(known) > 0 {
+			t.Errorf("after %s, the state keeps %v: %v", name, known, err)
+		}
+	}
+}
+
+func TestARefusalDuringAnUpgradeIsRecordedAfterIt(t *testing.T) {
+	l := newLeader(t, store.Version-1)
+	l.put("backup", "true", "old")
+	l.send("backup", false)
+	l.lists("during the upgrade", "backup")
+	l.server.Raise(store.Version)
+	l.put("backup", "false", "old") // it is applied after the raise
+	l.lists("after the upgrade", "backup")
+	l.failOver()
+	l.lists("under the next leader", "backup")
 }

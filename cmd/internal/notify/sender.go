@@ -135,6 +135,9 @@ type Config struct {
 	// Leads reports whether this member leads. Only [Sender.Lead] needs it.
 	Leads func() bool
 
+	// Term returns the term in which this member leads, or 0. nil: refusals are not kept for the next leader.
+	Term func() uint64
+
 	// Told is what this server has told receivers without a leader, as last given to SaveTold. SaveTold keeps it across
 	// restarts, and may be nil.
 	Told     []*orrerypb.RecordTold
@@ -149,6 +152,7 @@ type Sender struct {
 	transport *resend.Transport
 	roots     *x509.CertPool // for mail servers; nil: the system's
 	failures  failures
+	handover  handover
 	holds     holds
 	inFlight  chan struct{}
 	answered  func(*http.Response) // sees each response of a test; nil: this is none
@@ -170,6 +174,7 @@ type Sender struct {
 // New returns a Sender. Close it when done.
 func New(cfg Config) *Sender {
 	s := &Sender{cfg: cfg, failures: failures{log: cfg.Log}, inFlight: make(chan struct{}, maxInFlight)}
+	s.handover.turn = make(chan struct{}, 1)
 	s.mailing = make(chan struct{}, maxMailConnections)
 	s.leading, s.following = couriers{}, couriers{}
 	s.duringUpgrade = newLocalLedger(nil, nil)
@@ -251,6 +256,9 @@ func (s *Sender) Notify(n *orrerypb.Notification) {
 	s.work.Go(func() {
 		defer func() { <-s.inFlight }()
 		answer := s.answer(n)
+		if done, _ := answer.(actors.NotifyDone); done.Final { // before the event leaves the outbox
+			s.recordRefusals(s.ctx)
+		}
 		if s.ctx.Err() == nil {
 			s.cfg.Deliver(answer)
 		}
@@ -261,6 +269,7 @@ func (s *Sender) Notify(n *orrerypb.Notification) {
 func (s *Sender) answer(n *orrerypb.Notification) any {
 	ctx, cancel := context.WithTimeout(s.ctx, requestTimeout)
 	defer cancel()
+	s.recallRefusals(ctx)
 	if isAnswered, err := s.isAnswered(ctx, n); err != nil || isAnswered {
 		return s.resultOf(n, err)
 	}

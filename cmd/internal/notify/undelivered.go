@@ -57,7 +57,10 @@ func (to destination) label(job string) string {
 }
 
 // identity tells a listed receiver from the others, and from a former one of its name.
-type identity struct{ name, secret string }
+type identity struct {
+	name   string
+	digest uint32 // the hash of its URL and credentials
+}
 
 type failure struct {
 	gateway.Undelivered
@@ -207,6 +210,8 @@ func (f *failures) list(now time.Time) (all []gateway.Undelivered) {
 // Undelivered returns, in no order, the notifications that were refused or keep failing. Each is listed until its
 // receiver works, or is changed or deleted; one for a job's own webhook, for at most a day.
 func (s *Sender) Undelivered() []gateway.Undelivered {
+	s.recallRefusals(s.ctx)
+	defer s.recordRefusals(s.ctx)
 	if len(s.failures.list(time.Now())) == 0 {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify/mailtest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -117,5 +118,26 @@ func TestARefusedSummaryNamesEachJobsOwnExecution(t *testing.T) {
 	}
 	if !strings.Contains(errs["backup"], "execution 7 was") || !strings.Contains(errs["report"], "execution 8 was") {
 		t.Errorf("the refusals are %q", errs)
+	}
+}
+
+func TestRecordedRefusalsAreBounded(t *testing.T) {
+	now := time.Now()
+	current := map[string]failure{}
+	for uid := range uint64(maxRecorded + 1) {
+		to := destination{job: uid + 1, receiver: identity{"config:mail", 7}, address: `"a b"@example.org`}
+		one := failure{Undelivered: gateway.Undelivered{At: now}, webhook: 9}
+		id := idOfRefusal(to, one)
+		if parsed, _, ok := parseRefusal(&orrerypb.Sighting{Id: id}); !ok || parsed != to {
+			t.Fatalf("%s is read as %+v", id, parsed)
+		}
+		current[id] = one
+	}
+	h := handover{recorded: map[string]time.Time{}}
+	for _, seen := range h.changeTo(current).Seen {
+		h.recorded[seen.Id] = now.Add(-time.Second)
+	}
+	if again := h.changeTo(current).Seen; len(h.recorded) != maxRecorded || len(again) > 0 {
+		t.Errorf("%d refusals are recorded, and then %d more", len(h.recorded), len(again))
 	}
 }

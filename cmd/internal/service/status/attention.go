@@ -358,7 +358,7 @@ func (s *survey) addRecordedTriggers() {
 		}
 	}
 	for _, seen := range s.memory.sightings() {
-		if seen.Job == "" || reported[seen.Job] {
+		if seen.Job == "" || reported[seen.Job] || s.memory.endsElsewhere(seen.Id) {
 			continue
 		}
 		view := s.watched(seen.Job)

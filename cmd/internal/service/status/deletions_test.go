@@ -7,6 +7,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 func (c *cluster) GiveUp(name string)                       { c.givenUp = append(c.givenUp, name) }
@@ -57,4 +59,17 @@ func TestEachLeaderGivesUpADeletedMemberWhileItIsAwaited(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestTheMonitorLeavesRefusalsToTheirSender(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		refusal := &orrerypb.Sighting{Id: gateway.RefusalPrefix + "1"}
+		if err := c.client().RecordSightings([]*orrerypb.Sighting{refusal}, nil); err != nil {
+			t.Fatal(err)
+		}
+		c.shows("")
+		if known, err := c.client().KnownProblems(); known[refusal.Id] == nil {
+			t.Errorf("the state keeps %v: %v", known, err)
+		}
+	})
 }

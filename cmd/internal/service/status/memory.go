@@ -69,7 +69,7 @@ func (m memory) sighting(id string) *orrerypb.Sighting {
 
 // endsElsewhere reports whether a sighting stands for no finding or concern, so that their absence does not end it.
 func (m memory) endsElsewhere(id string) bool {
-	return m.sighting(id) != nil && strings.HasPrefix(id, deletionPrefix)
+	return m.sighting(id) != nil && (strings.HasPrefix(id, deletionPrefix) || strings.HasPrefix(id, gateway.RefusalPrefix))
 }
 
 // startOf returns when a problem began, or the zero time if that is not recorded.
