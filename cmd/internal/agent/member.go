@@ -74,7 +74,8 @@ type member struct {
 	leaveChanged chan struct{} // a request to leave was made or cancelled
 	drained      atomic.Bool   // the leader assigns no more attempts
 	disk         diskHealth
-	health       atomic.Value // see currentHealth
+	health       atomic.Value          // see currentHealth
+	engineError  atomic.Pointer[error] // see watchEngine; nil: none
 	failures     chan error
 
 	mu       sync.Mutex
@@ -332,6 +333,7 @@ func (m *member) start(ctx context.Context) error {
 	m.kind.connect(loops)
 	m.resumeRequests()
 	m.loops.Go(func() { m.watchDisk(loops) })
+	m.loops.Go(func() { m.watchEngine(loops) })
 	m.loops.Go(func() { m.outputs.sender.Run(loops) })
 	m.warnPrivateTmp()
 	return m.startSweeper(loops)

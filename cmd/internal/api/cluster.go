@@ -99,7 +99,8 @@ type Health struct {
 	Warning    string `json:"warning,omitempty" doc:"what needs attention although the member may be healthy, such as a certificate that expires soon"`
 	LinkAtRisk bool   `json:"link_at_risk,omitempty" doc:"this remote worker may fail to connect after its links break or it restarts; the warning has the cause"`
 
-	PodsError string `json:"pods_error,omitempty" doc:"why this member keeps failing to list the pods of its kubernetes-namespace"`
+	PodsError   string `json:"pods_error,omitempty" doc:"why this member keeps failing to list the pods of its kubernetes-namespace"`
+	EngineError string `json:"engine_error,omitempty" doc:"why this member keeps failing to reach its container engine"`
 
 	ClockAhead Duration `json:"clock_ahead,omitempty" doc:"how far this member's clock is ahead of cluster time, negative if behind; absent if within tolerance"`
 

@@ -924,6 +924,8 @@ export interface Health {
   link_at_risk?: boolean;
   /** why this member keeps failing to list the pods of its kubernetes-namespace */
   pods_error?: string;
+  /** why this member keeps failing to reach its container engine */
+  engine_error?: string;
   /** how far this member's clock is ahead of cluster time, negative if behind; absent if within tolerance */
   clock_ahead?: string;
   /** what this server has found by comparing its state with the others; absent if nothing needs attention */

@@ -21,6 +21,7 @@ func (r *Reporter) Health() api.Health {
 		Warning:          cmp.Or(standing.LinkWarning, standing.Certificate),
 		LinkAtRisk:       standing.LinkAtRisk,
 		PodsError:        podsErrorOf(r.member),
+		EngineError:      engineErrorOf(r.member),
 		Comparison:       standing.Comparison,
 		Unsent:           standing.Unsent,
 		Memory:           standing.Memory,

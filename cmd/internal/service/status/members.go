@@ -92,6 +92,7 @@ func (r *Reporter) addMembers(
 	checkStates(s, members, health)
 	checkOutput(s, members, health)
 	checkPodAccess(s, members, health)
+	checkEngines(s, members, health)
 	r.checkArchiveAccess(s, members, health)
 	checkQuorum(s, servers, full, out)
 }

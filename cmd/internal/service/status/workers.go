@@ -47,6 +47,10 @@ var troubles = []struct {
 		func(h api.Health) bool { return h.PodsError != "" },
 		"remote workers that cannot list their pods: %s; their logs have the cause; " + cureForPodAccess,
 	},
+	{
+		func(h api.Health) bool { return h.EngineError != "" },
+		"remote workers that cannot reach their container engine: %s; " + cureForEngine,
+	},
 }
 
 // complaint is a trouble that a worker has reported.
