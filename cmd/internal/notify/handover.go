@@ -16,8 +16,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// The next leader retries an event that has failed, and so finds that failure again. An event that a receiver has refused
-// leaves the outbox. So the leader records each refusal as a sighting in the state, and the next one goes on from there.
+// The next leader retries an event that has failed, and so finds that failure again. An event that a receiver has
+// refused leaves the outbox. So the leader records each refusal as a sighting in the state, for the next one to read.
 
 const (
 	// maxRecorded bounds the recorded refusals, so that other problems keep their room in the state. Only this leader
@@ -63,8 +63,8 @@ func (h *handover) inTurn(ctx context.Context, do func(context.Context)) {
 	}
 }
 
-// recallRefusals adds the refusals in the state to the failures, once in each term that this server leads. Call it before
-// anything that can end a failure.
+// recallRefusals adds the refusals in the state to the failures, once in each term that this server leads. Call it
+// before anything that can end a failure.
 func (s *Sender) recallRefusals(ctx context.Context) {
 	h, term := &s.handover, s.leadingTerm()
 	if term == 0 || term == h.term.Load() {

@@ -25,8 +25,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// leader is a server in memory with a Sender, to which the test gives the events. All its webhooks are at url, and refuse
-// every event until they are repaired.
+// leader is a server in memory with a Sender, to which the test gives the events. All its webhooks are at url, and
+// refuse every event until they are repaired.
 type leader struct {
 	memserver.SoleLeader
 	t        *testing.T
@@ -97,7 +97,8 @@ func (l *leader) call(method, path, body string) []byte {
 func (l *leader) put(job, command, token string) {
 	l.t.Helper()
 	l.call("POST", "jobs", fmt.Sprintf(`{"name":%q,"schedule":"@manually","executor":"shell",
-		"executor_config":{"command":%q},"notify":{"after":{"url":%q,"headers":{"X-Token":%q}}}}`, job, command, l.url, token))
+		"executor_config":{"command":%q},"notify":{"after":{"url":%q,"headers":{"X-Token":%q}}}}`,
+		job, command, l.url, token))
 }
 
 // send sends the end of an execution to the job's own webhook, or to the shared one.

@@ -279,15 +279,15 @@ func (f *failures) follow(jobs map[uint64]*orrerypb.JobRecord, mail Mail) {
 	}
 }
 
-// isOfFormerWebhook reports whether a failure is that of a job's own webhook, which an edit has changed or removed since.
+// isOfFormerWebhook reports whether an own webhook has failed, and a later edit has changed or removed it.
 func (one failure) isOfFormerWebhook(record *orrerypb.JobRecord) bool {
 	notify := record.GetJob().GetNotify()
 	return one.Receiver == "" && wire.Nanos(one.Made) < record.GetUpdatedNs() &&
 		one.webhook != digestOf(notify.GetBefore()) && one.webhook != digestOf(notify.GetAfter())
 }
 
-// isFormerOwner reports whether the destination is an address, and the job now names others. The owner of a job that names
-// none may be its scope's.
+// isFormerOwner reports whether the destination is an address, and the job now names others. The owner of a job
+// that names none may be its scope's.
 func (to destination) isFormerOwner(record *orrerypb.JobRecord, mail Mail) bool {
 	if to.address == "" {
 		return false

@@ -69,7 +69,8 @@ func (m memory) sighting(id string) *orrerypb.Sighting {
 
 // endsElsewhere reports whether a sighting stands for no finding or concern, so that their absence does not end it.
 func (m memory) endsElsewhere(id string) bool {
-	return m.sighting(id) != nil && (strings.HasPrefix(id, deletionPrefix) || strings.HasPrefix(id, gateway.RefusalPrefix))
+	hasOwnEnd := strings.HasPrefix(id, deletionPrefix) || strings.HasPrefix(id, gateway.RefusalPrefix)
+	return hasOwnEnd && m.sighting(id) != nil
 }
 
 // startOf returns when a problem began, or the zero time if that is not recorded.
