@@ -12,6 +12,8 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/cause"
 )
 
 // checkTunnel explains a forward proxy's answer to CONNECT. It does not show the proxy's password.
@@ -58,10 +60,8 @@ func diagnoseError(err error) *refusal {
 	if refused, ok := errors.AsType[*refusal](err); ok {
 		return refused
 	}
-	if failed, ok := errors.AsType[*url.Error](err); ok {
-		err = failed.Err // without the URL
-	}
-	cause := oneLine(err.Error())
+	err = cause.WithoutURL(err)
+	reason := oneLine(err.Error())
 	failed, _ := errors.AsType[*net.OpError](err)
 	switch {
 	case failed != nil && failed.Op == "proxyconnect":
@@ -70,9 +70,9 @@ func diagnoseError(err error) *refusal {
 	case errors.As(err, new(x509.UnknownAuthorityError)), errors.As(err, new(x509.SystemRootsError)):
 		return refuse(reasonTLS, "its certificate is signed by an unknown authority: set connect-ca-file to a file with the certificate of that CA")
 	case errors.As(err, new(x509.HostnameError)):
-		return refuse(reasonTLS, "%s: use a name of that certificate in connect, or add this one to it", cause)
+		return refuse(reasonTLS, "%s: use a name of that certificate in connect, or add this one to it", reason)
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return refuse(reasonTLS, "%s: renew the certificate, or correct the clock of this machine", cause)
+		return refuse(reasonTLS, "%s: renew the certificate, or correct the clock of this machine", reason)
 	case errors.Is(err, http.ErrSchemeMismatch), errors.As(err, new(tls.RecordHeaderError)):
 		return refuse(
 			reasonTLS,
@@ -84,7 +84,7 @@ func diagnoseError(err error) *refusal {
 			dialTimeout,
 		)
 	default:
-		return refuse(reasonUnreachable, "%s: check the address, and that the cluster is running", cause)
+		return refuse(reasonUnreachable, "%s: check the address, and that the cluster is running", reason)
 	}
 }
 

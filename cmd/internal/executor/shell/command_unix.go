@@ -19,6 +19,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/cause"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -193,7 +194,7 @@ func startError(cmd *program, u platform.User, c command, err error) error {
 		info, statErr := os.Stat(cmd.Dir)
 		switch {
 		case statErr != nil:
-			return orrery.Invalidf("cwd %q: %v", cmd.Dir, cause(statErr))
+			return orrery.Invalidf("cwd %q: %v", cmd.Dir, cause.WithoutPath(statErr))
 		case !info.IsDir():
 			return orrery.Invalidf("cwd %q is not a directory", cmd.Dir)
 		case !u.CanEnter(cmd.Dir):
@@ -213,7 +214,7 @@ func startError(cmd *program, u platform.User, c command, err error) error {
 		}
 		return orrery.Invalidf("shell %q does not exist on this member", cmd.Path)
 	}
-	return fmt.Errorf("command %q: %w%s", c.Args[0], cause(err), startHint(cmd, u, err))
+	return fmt.Errorf("command %q: %w%s", c.Args[0], cause.WithoutPath(err), startHint(cmd, u, err))
 }
 
 // startHint explains a system error about a program.
@@ -245,12 +246,4 @@ func startHint(cmd *program, u platform.User, err error) string {
 		return ": its loader does not exist on this member: it was built for another system"
 	}
 	return ""
-}
-
-// cause returns the system's error without wrapping.
-func cause(err error) error {
-	if p, ok := errors.AsType[*os.PathError](err); ok {
-		return p.Err
-	}
-	return err
 }

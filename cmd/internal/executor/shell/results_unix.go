@@ -14,6 +14,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/cause"
 )
 
 // resultFolders has a private folder for each user that jobs run as. Most jobs have no results, so
@@ -139,7 +140,7 @@ func (sh *Executor) takeResults(u platform.User, c command) (map[string]string, 
 			err = errors.New("not a regular file")
 		}
 	}
-	return task.ReadResults(f, c.resultsLimit, cause(err))
+	return task.ReadResults(f, c.resultsLimit, cause.WithoutPath(err))
 }
 
 // descriptorPatience is how long an ended command waits for a file descriptor to read its results. The command has just

@@ -18,6 +18,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/cause"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/durable"
 	"github.com/orrery-scheduler/orrery/internal/lineage"
 )
@@ -40,7 +41,7 @@ type Dir struct {
 // not writable, or what is damaged and how to recover. Damaged files are never deleted.
 func Open(dir string) (*Dir, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("data-dir %s: %w: expected a directory writable by this user", dir, withoutPath(err))
+		return nil, fmt.Errorf("data-dir %s: %w: expected a directory writable by this user", dir, cause.WithoutPath(err))
 	}
 	unlock, err := lockDir(dir)
 	if err != nil {
@@ -62,14 +63,6 @@ func Open(dir string) (*Dir, error) {
 	return nil, fmt.Errorf("cannot read this member's incarnation from %s: %w. "+
 		"Without it, attempts of an earlier agent could start again if the clock was set back since. "+
 		"Restore the file from a backup or, once the clock is right, move it away and start again", path, err)
-}
-
-// withoutPath returns the system's message without the operation and the path.
-func withoutPath(err error) error {
-	if pathErr, ok := errors.AsType[*os.PathError](err); ok {
-		return pathErr.Err
-	}
-	return err
 }
 
 // Incarnation durably starts a new incarnation of the agent and returns its number. It is higher than all
@@ -191,7 +184,7 @@ func openFile(path string) (db *bbolt.DB, lineage []uint64, err error) {
 		db, err = openBolt(path)
 	}
 	if err != nil {
-		return nil, nil, withoutPath(err)
+		return nil, nil, cause.WithoutPath(err)
 	}
 	err = db.View(func(tx *bbolt.Tx) error {
 		if b := tx.Bucket([]byte(memberBucket)); b != nil {
@@ -274,7 +267,7 @@ func Writable(dir string) error {
 		err = errors.Join(err, f.Close())
 	}
 	if err != nil {
-		return withoutPath(err)
+		return cause.WithoutPath(err)
 	}
 	return nil
 }

@@ -12,13 +12,15 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/cause"
 )
 
 // lockDir locks dir against other agents until unlock is called or the process ends.
 func lockDir(dir string) (unlock func() error, err error) {
 	f, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("data-dir %s: %w: expected a directory writable by this user", dir, withoutPath(err))
+		return nil, fmt.Errorf("data-dir %s: %w: expected a directory writable by this user", dir, cause.WithoutPath(err))
 	}
 	switch err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); {
 	case errors.Is(err, unix.EWOULDBLOCK):
