@@ -43,9 +43,9 @@ func TestTheHostThatHoldsMostSlotsIsNamedToThoseWhoMaySeeIt(t *testing.T) {
 		begins(t, s.run(line), "done")
 	}
 	ask := &orrerypb.Request_ResourceUse{ResourceUse: &orrerypb.ResourceUseRequest{SlotsOf: []string{"m1"}}}
-	for author, want := range map[*orrerypb.Author]string{nil: "calls to api 2", s.writer("cd", "quiet"): "slots 3"} {
-		first := s.state.Answer(&orrerypb.Request{Author: author, Body: ask}).Resources[0]
-		if got := fmt.Sprint(first.Name, " ", first.Used); got != want {
+	for author, want := range map[*orrerypb.Author]string{nil: `"api": 2 of 3`, s.writer("cd", "quiet"): `"": 0 of 3`} {
+		use := s.state.Answer(&orrerypb.Request{Author: author, Body: ask}).Resources[0]
+		if got := fmt.Sprintf("%q: %d of %d", use.Host, use.HostUsed, use.Used); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -1,7 +1,5 @@
 package placement
 
-import "strings"
-
 // A member's default number of slots is only a guess at what its machine can bear, and must not let one hanging job stop
 // all others. So when such a member is full, it still takes a job that has nothing there. For that job, each of the
 // other jobs counts for one slot only, however many it holds.
@@ -22,17 +20,6 @@ const MaxLoad = 2
 type Holder struct {
 	Job  string
 	Host string // that the job calls; "" if it makes no call
-}
-
-// callsPrefix has a space, which the name of no real resource has.
-const callsPrefix = "calls to "
-
-// CallsResource returns the name under which the slots that the calls to a host hold are reported, like a resource.
-func CallsResource(host string) string { return callsPrefix + host }
-
-// HostOfCalls is the inverse of [CallsResource]. ok is false for any other resource.
-func HostOfCalls(resource string) (host string, ok bool) {
-	return strings.CutPrefix(resource, callsPrefix)
 }
 
 // ofHost returns the holder that all calls to h's host share.

@@ -24913,16 +24913,20 @@ func (x *SecretView) GetNotifies() []string {
 
 // ResourceUse says who holds and who waits for a resource. Retries that wait are not included.
 type ResourceUse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Cluster       bool                   `protobuf:"varint,2,opt,name=cluster,proto3" json:"cluster,omitempty"` // it is one of the cluster's
-	Capacity      int64                  `protobuf:"varint,3,opt,name=capacity,proto3" json:"capacity,omitempty"`
-	Used          int64                  `protobuf:"varint,4,opt,name=used,proto3" json:"used,omitempty"`       // each execution counts once
-	Holders       []*ResourceUser        `protobuf:"bytes,5,rep,name=holders,proto3" json:"holders,omitempty"`  // the first hundred
-	Holding       uint64                 `protobuf:"varint,6,opt,name=holding,proto3" json:"holding,omitempty"` // how many there are
-	Waiters       []*ResourceUser        `protobuf:"bytes,7,rep,name=waiters,proto3" json:"waiters,omitempty"`  // likewise, in turn
-	Waiting       uint64                 `protobuf:"varint,8,opt,name=waiting,proto3" json:"waiting,omitempty"`
-	Position      uint64                 `protobuf:"varint,9,opt,name=position,proto3" json:"position,omitempty"` // of the requested execution among them, from 1; 0: it does not wait
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Name     string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Cluster  bool                   `protobuf:"varint,2,opt,name=cluster,proto3" json:"cluster,omitempty"` // it is one of the cluster's
+	Capacity int64                  `protobuf:"varint,3,opt,name=capacity,proto3" json:"capacity,omitempty"`
+	Used     int64                  `protobuf:"varint,4,opt,name=used,proto3" json:"used,omitempty"`       // each execution counts once
+	Holders  []*ResourceUser        `protobuf:"bytes,5,rep,name=holders,proto3" json:"holders,omitempty"`  // the first hundred
+	Holding  uint64                 `protobuf:"varint,6,opt,name=holding,proto3" json:"holding,omitempty"` // how many there are
+	Waiters  []*ResourceUser        `protobuf:"bytes,7,rep,name=waiters,proto3" json:"waiters,omitempty"`  // likewise, in turn
+	Waiting  uint64                 `protobuf:"varint,8,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	Position uint64                 `protobuf:"varint,9,opt,name=position,proto3" json:"position,omitempty"` // of the requested execution among them, from 1; 0: it does not wait
+	// Version 9, only for slots: the host whose calls hold more than half of them, and how many they hold. Only the calls
+	// that the reader may see count.
+	Host          string `protobuf:"bytes,400,opt,name=host,proto3" json:"host,omitempty"`
+	HostUsed      int64  `protobuf:"varint,401,opt,name=host_used,json=hostUsed,proto3" json:"host_used,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -25016,6 +25020,20 @@ func (x *ResourceUse) GetWaiting() uint64 {
 func (x *ResourceUse) GetPosition() uint64 {
 	if x != nil {
 		return x.Position
+	}
+	return 0
+}
+
+func (x *ResourceUse) GetHost() string {
+	if x != nil {
+		return x.Host
+	}
+	return ""
+}
+
+func (x *ResourceUse) GetHostUsed() int64 {
+	if x != nil {
+		return x.HostUsed
 	}
 	return 0
 }
@@ -30317,7 +30335,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04uses\x18\x06 \x01(\x04R\x04uses\x12\x16\n" +
 	"\x06sealed\x18\a \x01(\fR\x06sealed\x12\x14\n" +
 	"\x05scope\x18\b \x01(\tR\x05scope\x12\x1b\n" +
-	"\bnotifies\x18\x8c\x01 \x03(\tR\bnotifies\"\xa1\x02\n" +
+	"\bnotifies\x18\x8c\x01 \x03(\tR\bnotifies\"\xd4\x02\n" +
 	"\vResourceUse\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\bR\acluster\x12\x1a\n" +
@@ -30327,7 +30345,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\aholding\x18\x06 \x01(\x04R\aholding\x121\n" +
 	"\awaiters\x18\a \x03(\v2\x17.orrery.v1.ResourceUserR\awaiters\x12\x18\n" +
 	"\awaiting\x18\b \x01(\x04R\awaiting\x12\x1a\n" +
-	"\bposition\x18\t \x01(\x04R\bposition\"\x8e\x01\n" +
+	"\bposition\x18\t \x01(\x04R\bposition\x12\x13\n" +
+	"\x04host\x18\x90\x03 \x01(\tR\x04host\x12\x1c\n" +
+	"\thost_used\x18\x91\x03 \x01(\x03R\bhostUsed\"\x8e\x01\n" +
 	"\x04Fill\x12\x0e\n" +
 	"\x02of\x18\x01 \x01(\tR\x02of\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x12\n" +

@@ -6,7 +6,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
-	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
@@ -59,7 +58,7 @@ func resourceUse(q txn.Query, req *orrerypb.ResourceUseRequest, r *orrerypb.Resp
 		r.Resources = append(r.Resources, use)
 	}
 	if len(req.SlotsOf) > 0 {
-		r.Resources = append(r.Resources, slotUse(q, req.SlotsOf)...)
+		r.Resources = append(r.Resources, slotUse(q, req.SlotsOf))
 	}
 	return nil
 }
@@ -110,10 +109,7 @@ func addTestHolders(q txn.Query, use *orrerypb.ResourceUse) {
 
 // slotUse lists the executions that occupy the slots, that is the capacity, of the given members, largest user first.
 // Amounts are rounded down to whole slots, so a single call counts as 0.
-//
-// If the calls to one host occupy more than half, an entry for its [placement.CallsResource] comes first. Only calls
-// that the reader may see count for it.
-func slotUse(q txn.Query, members []string) (uses []*orrerypb.ResourceUse) {
+func slotUse(q txn.Query, members []string) *orrerypb.ResourceUse {
 	asked := map[string]bool{}
 	for _, name := range members {
 		asked[name] = true
@@ -143,15 +139,17 @@ func slotUse(q txn.Query, members []string) (uses []*orrerypb.ResourceUse) {
 		return true
 	})
 	slices.SortStableFunc(holders, func(a, b *orrerypb.ResourceUser) int { return cmp.Compare(b.Amount, a.Amount) })
-	if held := byHost[largest]; largest != "" && 2*held > total {
-		uses = append(uses, &orrerypb.ResourceUse{Name: placement.CallsResource(largest), Used: held / jobs.ProcessCost})
-	}
-	return append(uses, &orrerypb.ResourceUse{
+	use := &orrerypb.ResourceUse{
 		Name:    orrery.ResourceSlots,
 		Used:    total / jobs.ProcessCost,
 		Holders: holders[:min(len(holders), catalog.JobsShown)],
 		Holding: uint64(len(holders)),
-	})
+	}
+	if held := byHost[largest]; largest != "" && 2*held > total {
+		use.Host = largest
+		use.HostUsed = held / jobs.ProcessCost
+	}
+	return use
 }
 
 // calledHost returns the host that an execution calls, or "" if it makes no call.

@@ -8,7 +8,6 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
-	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -21,13 +20,6 @@ type room struct {
 	headroom int64
 	perItem  int64 // what an item of the job takes; 0: only a fraction
 	use      *orrerypb.ResourceUse
-	calls    calls
-}
-
-// calls is the host whose calls hold more than half of some slots. The zero value is none.
-type calls struct {
-	host  string
-	slots int64
 }
 
 // aboutRoom says what fills the slots and the quota that an execution waits for, and what its own items leave of them.
@@ -49,8 +41,8 @@ func (c Cluster) aboutRoom(r *orrerypb.ExecutionRecord, job orrery.Job) (text st
 			text += fmt.Sprintf(" In use: %d of %s, by %s.",
 				min(room.use.GetUsed(), room.size), room.name, holdersOf(room.use))
 		}
-		if tight && room.calls.slots > 0 {
-			text += fmt.Sprintf(" Calls to %s hold %d of them.", room.calls.host, min(room.calls.slots, room.size))
+		if held := room.use.GetHostUsed(); tight && held > 0 {
+			text += fmt.Sprintf(" Calls to %s hold %d of them.", room.use.GetHost(), min(held, room.size))
 		}
 		switch {
 		case list == queue.Bounded && int64(r.GetProgress().GetParallel())*room.perItem >= room.size:
@@ -109,21 +101,10 @@ func (c Cluster) roomsOf(r *orrerypb.ExecutionRecord, job orrery.Job) (all []roo
 			slots.name = "the " + check.Plural(int(slots.size), "slot") + " of " +
 				firstOf(req.SlotsOf, len(req.SlotsOf))
 			slots.use = use
-			slots.calls = callsIn(uses)
 			all = append(all, slots)
 		}
 	}
 	return all
-}
-
-// callsIn returns the calls that an answer about slots names.
-func callsIn(uses []*orrerypb.ResourceUse) calls {
-	for _, use := range uses {
-		if host, ok := placement.HostOfCalls(use.GetName()); ok {
-			return calls{host, use.GetUsed()}
-		}
-	}
-	return calls{}
 }
 
 // membersFor returns the members with a limited number of slots that could run an execution now. r may be nil.
@@ -168,13 +149,10 @@ func (f *Fillers) Of(c Cluster, job orrery.Job) string {
 // fillerOf is [Fillers.Of] for some members, which have size slots together.
 func (c Cluster) fillerOf(members []string, size int64) string {
 	uses, _ := c.State.ResourceUse(&orrerypb.ResourceUseRequest{SlotsOf: members}) // without it, no job is named
-	if len(uses) == 0 {
+	if len(uses) == 0 || uses[0].GetUsed() < size {
 		return ""
 	}
-	use := uses[len(uses)-1]
-	if use.GetUsed() < size {
-		return ""
-	}
+	use := uses[0]
 	all := "the " + check.Plural(int(size), "slot") + " of " + firstOf(members, len(members))
 	held := map[string]int64{}
 	for _, h := range use.GetHolders() {
@@ -185,8 +163,8 @@ func (c Cluster) fillerOf(members []string, size int64) string {
 			return fmt.Sprintf("%s holds %d of %s", job, min(n, size), all)
 		}
 	}
-	if most := callsIn(uses); most.slots > 0 {
-		return fmt.Sprintf("calls to %s hold %d of %s", most.host, min(most.slots, size), all)
+	if use.GetHostUsed() > 0 {
+		return fmt.Sprintf("calls to %s hold %d of %s", use.GetHost(), min(use.GetHostUsed(), size), all)
 	}
 	return ""
 }

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -81,8 +80,7 @@ type oneHost struct{ oneJob }
 func (oneHost) ResourceUse(*orrerypb.ResourceUseRequest) ([]*orrerypb.ResourceUse, error) {
 	pings := slices.Repeat([]*orrerypb.ResourceUser{{Job: "ping"}}, 100)
 	return []*orrerypb.ResourceUse{
-		{Name: placement.CallsResource("api:8443"), Used: 7},
-		{Name: orrery.ResourceSlots, Used: 8, Holders: pings, Holding: 256},
+		{Name: orrery.ResourceSlots, Used: 8, Holders: pings, Holding: 256, Host: "api:8443", HostUsed: 7},
 	}, nil
 }
 
