@@ -214,7 +214,7 @@ const (
 	LongHistories   // a job that keeps at least the default number of runs also keeps its older failures
 	FailureOrLoss   // a need can have on: failure_or_loss
 	OutputMail      // a job can have notify.output
-	Positions       // a row of the outbox keeps which of its receivers are done with it
+	Positions       // a row of the outbox keeps which of its receivers are done with it, and a deleted job's last webhook
 	HeadsWanted     // a request to recompute all next due times is recorded, and restarts a recomputation
 	LateOnce        // a job remembers the promise that it has reported as late
 	StaleStamps     // a command that was stamped before a step forward of the time is computed again

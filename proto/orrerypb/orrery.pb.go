@@ -15236,7 +15236,6 @@ type Delivery struct {
 	Receiver      string                 `protobuf:"bytes,2,opt,name=receiver,proto3" json:"receiver,omitempty"` // its id; "": the job's own webhook, or else all receivers of the members
 	Others        []*Notification        `protobuf:"bytes,3,rep,name=others,proto3" json:"others,omitempty"`     // that the message sums up with this one
 	Waiting       []*Notification        `protobuf:"bytes,4,rep,name=waiting,proto3" json:"waiting,omitempty"`   // while the receiver is paused: the oldest of each job that waits for it
-	Owner         string                 `protobuf:"bytes,5,opt,name=owner,proto3" json:"owner,omitempty"`       // the current name of the job, if that is known to still have the webhook
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -15297,13 +15296,6 @@ func (x *Delivery) GetWaiting() []*Notification {
 		return x.Waiting
 	}
 	return nil
-}
-
-func (x *Delivery) GetOwner() string {
-	if x != nil {
-		return x.Owner
-	}
-	return ""
 }
 
 // DayCount counts the outcomes of one day, by the leaders' stamps. Version 2.
@@ -29373,13 +29365,12 @@ const file_orrery_proto_rawDesc = "" +
 	"\bdelivery\x18\xc3\x03 \x01(\v2\x13.orrery.v1.DeliveryR\bdelivery\x1a:\n" +
 	"\fSecretsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\xb2\x01\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\x9c\x01\n" +
 	"\bDelivery\x12\x10\n" +
 	"\x03try\x18\x01 \x01(\x04R\x03try\x12\x1a\n" +
 	"\breceiver\x18\x02 \x01(\tR\breceiver\x12/\n" +
 	"\x06others\x18\x03 \x03(\v2\x17.orrery.v1.NotificationR\x06others\x121\n" +
-	"\awaiting\x18\x04 \x03(\v2\x17.orrery.v1.NotificationR\awaiting\x12\x14\n" +
-	"\x05owner\x18\x05 \x01(\tR\x05owner\"W\n" +
+	"\awaiting\x18\x04 \x03(\v2\x17.orrery.v1.NotificationR\awaiting\"W\n" +
 	"\bDayCount\x12\x15\n" +
 	"\x06day_ns\x18\x01 \x01(\x03R\x05dayNs\x12\x1c\n" +
 	"\tsucceeded\x18\x02 \x01(\x04R\tsucceeded\x12\x16\n" +
