@@ -69,6 +69,8 @@ export interface Archive {
   sse_kms_key_id?: string;
   /** id of the cluster's history, which the storage must contain; it does not change when the archive moves or the cluster is rebuilt */
   id?: string;
+  /** id under which this cluster writes to the storage */
+  writer?: string;
   /** number of executions and audit entries that are not written yet */
   waiting: number;
   /** their size in the servers' memory */
