@@ -7249,6 +7249,9 @@ func sizeExecutionRecord(m *orrerypb.ExecutionRecord) int {
 	if m.Yields {
 		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.Yields))
 	}
+	if m.StandsIn {
+		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.StandsIn))
+	}
 	return n
 }
 
@@ -7258,6 +7261,9 @@ func putExecutionRecord(w field.Writer, m *orrerypb.ExecutionRecord) field.Write
 	}
 	if b := *unknownExecutionRecord.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.StandsIn {
+		w = w.Varint(3544, protowire.EncodeBool(m.StandsIn))
 	}
 	if m.Yields {
 		w = w.Varint(3536, protowire.EncodeBool(m.Yields))
@@ -7927,6 +7933,8 @@ func mergeExecutionRecord(m *orrerypb.ExecutionRecord, b []byte, depth int) bool
 			m.Redoes = r.Varint() != 0
 		case 3256:
 			m.TakenOverBy = uint64(r.Varint())
+		case 3544:
+			m.StandsIn = r.Varint() != 0
 		case 3522:
 			v := new(orrerypb.Item)
 			r.Require(MergeNested(v, r.Bytes(), depth-1))
@@ -8141,6 +8149,7 @@ func cloneExecutionRecord(m *orrerypb.ExecutionRecord) *orrerypb.ExecutionRecord
 	}
 	c.QueuedBoot = m.QueuedBoot
 	c.Yields = m.Yields
+	c.StandsIn = m.StandsIn
 	if b := *unknownExecutionRecord.In(m); len(b) > 0 {
 		*unknownExecutionRecord.In(c) = append([]byte{}, b...)
 	}

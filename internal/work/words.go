@@ -76,6 +76,8 @@ func repeats(s *orrerypb.Standing) []string {
 	var clause string
 	old, by := s.GetExecution(), s.GetBy()
 	switch state := StateOf(s); {
+	case state == UnderWay && s.Replaces:
+		clause = fmt.Sprintf("execution %d waits for a member to do the same work; a new run replaces it", by)
 	case state == UnderWay && s.TakesOver:
 		clause = fmt.Sprintf("execution %d is doing the same work; a new run ends its retries, "+
 			"and does not continue its chain", by)

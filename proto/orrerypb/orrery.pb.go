@@ -6638,6 +6638,7 @@ type Standing struct {
 	Later         []*Standing            `protobuf:"bytes,12,rep,name=later,proto3" json:"later,omitempty"`                                           // for each later job of the chain that would lose a value: job, dropped and defaulted
 	Job           string                 `protobuf:"bytes,13,opt,name=job,proto3" json:"job,omitempty"`                                               // only in later
 	TakesOver     bool                   `protobuf:"varint,15,opt,name=takes_over,json=takesOver,proto3" json:"takes_over,omitempty"`                 // of a new run: the execution by has retries that would give way to it
+	Replaces      bool                   `protobuf:"varint,16,opt,name=replaces,proto3" json:"replaces,omitempty"`                                    // of a new run: the execution by is for a due time, and would be skipped
 	SettledDates  []int32                `protobuf:"varint,14,rep,packed,name=settled_dates,json=settledDates,proto3" json:"settled_dates,omitempty"` // only for a backfill: the failed dates that are done, dismissed or under way
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6767,6 +6768,13 @@ func (x *Standing) GetJob() string {
 func (x *Standing) GetTakesOver() bool {
 	if x != nil {
 		return x.TakesOver
+	}
+	return false
+}
+
+func (x *Standing) GetReplaces() bool {
+	if x != nil {
+		return x.Replaces
 	}
 	return false
 }
@@ -12460,7 +12468,8 @@ type ExecutionRecord struct {
 	DoneElsewhere []*ItemRow        `protobuf:"bytes,404,rep,name=done_elsewhere,json=doneElsewhere,proto3" json:"done_elsewhere,omitempty"` // the items that it left, and that a run in another chain has done since
 	DoneBy        uint64            `protobuf:"varint,405,opt,name=done_by,json=doneBy,proto3" json:"done_by,omitempty"`                     // the execution of another chain that has done the work which it left; 0: none is recorded
 	Redoes        bool              `protobuf:"varint,406,opt,name=redoes,proto3" json:"redoes,omitempty"`                                   // a repair of a success; once it has run, the jobs after it run again
-	TakenOverBy   uint64            `protobuf:"varint,407,opt,name=taken_over_by,json=takenOverBy,proto3" json:"taken_over_by,omitempty"`    // of a repair that was skipped before it started: the execution that does its work
+	TakenOverBy   uint64            `protobuf:"varint,407,opt,name=taken_over_by,json=takenOverBy,proto3" json:"taken_over_by,omitempty"`    // of a repair or a due time that was skipped: the execution that does its work
+	StandsIn      bool              `protobuf:"varint,443,opt,name=stands_in,json=standsIn,proto3" json:"stands_in,omitempty"`               // a due time was skipped because this execution was to do its work
 	Lacking       []*Item           `protobuf:"bytes,440,rep,name=lacking,proto3" json:"lacking,omitempty"`                                  // the absent members that have not caught up, by name in text; a repair inherits them
 	QueuedBoot    bool              `protobuf:"varint,441,opt,name=queued_boot,json=queuedBoot,proto3" json:"queued_boot,omitempty"`         // it is for a boot, and had to wait for its turn
 	Yields        bool              `protobuf:"varint,442,opt,name=yields,proto3" json:"yields,omitempty"`                                   // it is owed only because a command reads its date, so policies treat it like any other run
@@ -13224,6 +13233,13 @@ func (x *ExecutionRecord) GetTakenOverBy() uint64 {
 		return x.TakenOverBy
 	}
 	return 0
+}
+
+func (x *ExecutionRecord) GetStandsIn() bool {
+	if x != nil {
+		return x.StandsIn
+	}
+	return false
 }
 
 func (x *ExecutionRecord) GetLacking() []*Item {
@@ -28424,7 +28440,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06booked\x18\a \x01(\bR\x06booked\x1a:\n" +
 	"\fChangedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9c\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb8\x04\n" +
 	"\bStanding\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\x04R\texecution\x12\x0e\n" +
@@ -28441,7 +28457,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05later\x18\f \x03(\v2\x13.orrery.v1.StandingR\x05later\x12\x10\n" +
 	"\x03job\x18\r \x01(\tR\x03job\x12\x1d\n" +
 	"\n" +
-	"takes_over\x18\x0f \x01(\bR\ttakesOver\x12#\n" +
+	"takes_over\x18\x0f \x01(\bR\ttakesOver\x12\x1a\n" +
+	"\breplaces\x18\x10 \x01(\bR\breplaces\x12#\n" +
 	"\rsettled_dates\x18\x0e \x03(\x05R\fsettledDates\"9\n" +
 	"\x05Doubt\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1c\n" +
@@ -29006,7 +29023,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\rfailed_due_ns\x18\x90\x03 \x03(\x03R\vfailedDueNs\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\x9b\x1d\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xb9\x1d\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -29126,7 +29143,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0edone_elsewhere\x18\x94\x03 \x03(\v2\x12.orrery.v1.ItemRowR\rdoneElsewhere\x12\x18\n" +
 	"\adone_by\x18\x95\x03 \x01(\x04R\x06doneBy\x12\x17\n" +
 	"\x06redoes\x18\x96\x03 \x01(\bR\x06redoes\x12#\n" +
-	"\rtaken_over_by\x18\x97\x03 \x01(\x04R\vtakenOverBy\x12*\n" +
+	"\rtaken_over_by\x18\x97\x03 \x01(\x04R\vtakenOverBy\x12\x1c\n" +
+	"\tstands_in\x18\xbb\x03 \x01(\bR\bstandsIn\x12*\n" +
 	"\alacking\x18\xb8\x03 \x03(\v2\x0f.orrery.v1.ItemR\alacking\x12 \n" +
 	"\vqueued_boot\x18\xb9\x03 \x01(\bR\n" +
 	"queuedBoot\x12\x17\n" +

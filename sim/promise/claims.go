@@ -1,6 +1,7 @@
 package promise
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
@@ -139,6 +140,24 @@ func (r *reader) takerOf(x *execution) (y *execution) {
 		}
 	}
 	return y
+}
+
+// noteStandIn marks the execution that is to do the work of x, if x is a due time that was skipped for that reason.
+// Where several could, the state says which.
+func (r *reader) noteStandIn(x *execution) {
+	if x.taker == nil || x.cause == orrery.CauseRepair || x.outcome != orrery.OutcomeSkipped {
+		return
+	}
+	y := x.taker
+	if i := slices.IndexFunc(r.commit.takers, func(t taker) bool { return t.from == x.id }); i >= 0 {
+		y = cmp.Or(r.byID[r.commit.takers[i].by], y)
+	}
+	y.replacesDue = true
+}
+
+// dropsDueTime reports whether x has replaced a due time, and a person has stopped x before its start.
+func (x *execution) dropsDueTime() bool {
+	return x.replacesDue && (x.reason == orrery.ReasonUser || x.reason == orrery.ReasonRejected) && len(x.attempts) == 0
 }
 
 // runByHandFor returns an execution that makes up for the catch-up x, or nil: a person has asked for the same work since

@@ -257,8 +257,9 @@ type execution struct {
 	redoes       bool     // it repairs a success, and the jobs after it follow anew
 	dealtWith    bool     // it has a repair, or its undone work was done or dismissed
 
-	taker   *execution   // that has taken over from its retries, so that no job follows it; nil: none
-	adopted []*execution // see adoptedBy
+	taker       *execution   // that has taken over from its retries, so that no job follows it; nil: none
+	replacesDue bool         // a due time was skipped because this execution was to do its work
+	adopted     []*execution // see adoptedBy
 
 	author   string   // who has asked for it; "": nobody known
 	asked    point    // when it last asked for an approval

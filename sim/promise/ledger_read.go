@@ -719,6 +719,7 @@ func (r *reader) closed(e *orrerypb.Event) {
 		x.dueOfRoot = 0 // any other due time makes up for it
 	}
 	x.taker = r.takerOf(x)
+	r.noteStandIn(x)
 	if (x.repairs != nil || x.formerEnds != nil) && r.raised >= fineWorkFrom {
 		r.repaired = append(r.repaired, x.root)
 	}

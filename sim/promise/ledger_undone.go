@@ -161,7 +161,7 @@ func (r *reader) trackWork(x *execution, end *orrerypb.Event) {
 	case x.formerEnds != nil: // its first end was dealt with
 	case r.raised >= fineWorkFrom && r.mayRetryOtherWork(x):
 		b.partial = true
-	case isFailure(x.outcome), x.missed.happened() && x.outcome == orrery.OutcomeSkipped, r.wasDropped(x):
+	case isFailure(x.outcome), x.missed.happened() && x.outcome == orrery.OutcomeSkipped, r.wasDropped(x), x.dropsDueTime():
 		b.leave(left)
 	}
 	b.count(r.commit.Index)

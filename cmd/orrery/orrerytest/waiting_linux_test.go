@@ -266,6 +266,6 @@ func TestAManualRunReplacesADueTimeThatWaitsForAMember_long(t *testing.T) {
 	s.apply(`{name: dump, ` + daily + `, tags: {host: away}, command: "true"}`)
 	waiting := s.latest("dump", "queued")
 	s.until("execution list dump", "catch_up")
-	s.neverSays("job run dump", "both would run")
+	s.do("job run dump", "Execution "+waiting+" waits for a member to do the same work; a new run replaces it")
 	s.do("execution why "+waiting, "has taken over its work")
 }

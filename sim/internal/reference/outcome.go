@@ -53,7 +53,7 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 	if r.Phase == Closed {
 		return
 	}
-	if outcome == Succeeded && r.lacksMembers() && !s.CoarseWork {
+	if (outcome == Succeeded && r.lacksMembers() && !s.CoarseWork) || r.dropsDueTime(reason) {
 		s.reportMissed(r)
 	}
 	neverStarted := r.Phase != Started

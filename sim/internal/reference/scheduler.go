@@ -199,7 +199,8 @@ type Run struct {
 	adopted    bool     // it is the copy of an end in another chain; see adoptLaterJobs
 	dismissed  bool     // a person has let its undone work go
 	doer       *Run     // the run, other than its repair, that has done the work which it left
-	yieldedTo  *Run     // the run that has taken over from this repair or catch-up before its start
+	yieldedTo  *Run     // the run that has taken over from this repair or due time before its start
+	standsIn   bool     // a due time was skipped because this run was to do its work
 	halted     bool     // stop_after or a canary lets no more parts start
 	source     *Part    // only in the copy that finds the values of a part: see there
 

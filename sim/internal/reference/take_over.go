@@ -37,9 +37,16 @@ func (s *Scheduler) takeOverDueTime(r *Run, open []*Run) {
 	}
 	old := waiting[len(waiting)-1]
 	old.yieldedTo = r
+	r.standsIn = true
 	if !s.recalling {
 		s.close(old, Skipped, "replaced")
 	}
+}
+
+// dropsDueTime reports whether r has replaced a due time, and a person has stopped r before its start. The due time is
+// then missed.
+func (r *Run) dropsDueTime(reason string) bool {
+	return r.standsIn && (reason == "user" || reason == "rejected") && !r.hadAttempt()
 }
 
 // takeOverParts ends the automatic retries of old. A part that waits for one ends as its last attempt did.
@@ -163,6 +170,7 @@ func (s *Scheduler) yieldToManual(r *Run) bool {
 	if r.yieldedTo == nil {
 		return false
 	}
+	r.yieldedTo.standsIn = true
 	s.close(r, Skipped, "replaced")
 	return true
 }

@@ -96,7 +96,7 @@ func (s *Scheduler) trackWork(r *Run) (settled bool) {
 		t.leave(left)
 	case r.former != Open: // its first end was dealt with
 	case r.failed() && !s.CoarseWork && r.retriesOtherWork():
-	case r.failed(), r.missed && r.Outcome == Skipped, s.wasDropped(r):
+	case r.failed(), r.missed && r.Outcome == Skipped, s.wasDropped(r), r.dropsDueTime(r.Reason):
 		t.leave(left)
 	}
 	return settled

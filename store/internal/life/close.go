@@ -47,6 +47,9 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.R
 	if outcome == orrery.OutcomeSucceeded {
 		alerts.ReportAway(tx, j, x) // like every miss, before the execution has an outcome
 	}
+	if owed.DropsDueTime(x, reason) {
+		alerts.ReportMissed(tx, j, x, reason)
+	}
 	chains.AbandonFollowUp(tx, x, reason)
 	x.Outcome = uint32(outcome)
 	x.Reason = string(reason)

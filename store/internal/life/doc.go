@@ -40,6 +40,6 @@
 //	ClosedIndex ClosedNs Date DueNs FollowUp Forced Given Held HeldBy
 //	Inherited JobVersion Members Missed OfMembers Others Outcome Parent Parents
 //	Pause Problem QueuedBoot Rank Ready ReadyNs Reason Refusals ReleasedNs
-//	ReleasedTerm Replacing RequestId Rerun Revision Scope Slots Source StartedNs
-//	TakenOverBy TookNs Total UnderQuota WaitsFor Waiver WasHeld
+//	ReleasedTerm Replacing RequestId Rerun Revision Scope Slots Source StandsIn
+//	StartedNs TakenOverBy TookNs Total UnderQuota WaitsFor Waiver WasHeld
 package life

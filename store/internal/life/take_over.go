@@ -16,9 +16,18 @@ import (
 // takeOverDueTime skips a due time that waits for a member, if x, which has just been admitted, does its work.
 func takeOverDueTime(tx *txn.Tx, x *txn.Execution) {
 	if old := owed.ReplacedDueTime(tx, x); old != nil {
-		old.TakenOverBy = x.Id
-		Skip(tx, old, orrery.ReasonReplaced, x.Id)
+		SkipFor(tx, old, x.Id)
 	}
+}
+
+// SkipFor skips the execution x of a due time, because the execution by has done its work or is to do it.
+func SkipFor(tx *txn.Tx, x *txn.Execution, by uint64) {
+	if taker := tx.Execution(by); taker != nil && !taker.Closed() {
+		taker.StandsIn = true
+		tx.SaveExecution(taker)
+	}
+	x.TakenOverBy = by
+	Skip(tx, x, orrery.ReasonReplaced, by)
 }
 
 // takeOverRetries ends the retries that would repeat the work of x, which has just been admitted. A repair that has not

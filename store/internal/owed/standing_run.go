@@ -30,16 +30,14 @@ func (all Standings) OfRun(uid uint64, command *orrerypb.Manual) *orrerypb.Stand
 		Cause: uint32(orrery.CauseManual), Date: command.Date, OwnDate: command.OwnDate, Given: command.Values,
 	}}
 	run.Subject = subjectOf(run)
-	replacesDueTime := len(command.Items) == 0 && l.State.Has(feature.RunsByHand)
-	isAtIt := func(x *orrerypb.ExecutionRecord) bool {
-		return l.isRetrying(x, run) && !(replacesDueTime && isDueWithoutMember(x))
-	}
+	isAtIt := func(x *orrerypb.ExecutionRecord) bool { return l.isRetrying(x, run) }
 	if open := l.firstOpen(run.Date, isAtIt); open != nil {
 		takesOver := mayRetry(l.withDefinition(open)) && (hasFailedSlot(open) || !facts.HasSlots(open))
 		if len(command.Items) > 0 && open.Progress == nil && facts.HasSlots(open) {
 			takesOver = false // a run for some members takes over only from a roll
 		}
-		return &orrerypb.Standing{State: string(work.UnderWay), By: open.Id, TakesOver: takesOver}
+		replaces := len(command.Items) == 0 && l.State.Has(feature.RunsByHand) && isReplacedBy(open, run)
+		return &orrerypb.Standing{State: string(work.UnderWay), By: open.Id, TakesOver: takesOver, Replaces: replaces}
 	}
 	old := l.undoneFor(run)
 	if old == nil && len(command.Items) == 0 {
@@ -145,15 +143,17 @@ func (l *lookup) repeatsDownstream(run *txn.Execution) *orrerypb.Standing {
 }
 
 // isRetrying reports whether the open execution x is for the same work as a new run, and is more than a regular run: it
-// has values or a date of its own, tries again after a failure, or is late because it still waits for a member.
+// has values or a date of its own, tries again after a failure, or still waits for a member.
 func (l *lookup) isRetrying(x *orrerypb.ExecutionRecord, run *txn.Execution) bool {
 	isSpecial := x.Subject != 0 || x.OwnDate || x.Repairs != 0 || hasFailedSlot(x) || waitsForMember(x)
 	return isSpecial && l.Sees(x.Scope) && l.wouldDo(run, asOwedRecord(l.KV, l.withDefinition(x)))
 }
 
-// waitsForMember reports whether an open execution has found no member in time, and starts once it finds one.
+// waitsForMember reports whether an open execution starts once it finds a member. A manual execution counts only if it
+// has found none in time, since a script that starts a job twice in a row wants two runs.
 func waitsForMember(x *orrerypb.ExecutionRecord) bool {
-	return !facts.HasSlots(x) && orrery.Reason(x.Reason) == orrery.ReasonUnplaced
+	hasItsTurn := x.Ready && orrery.CauseKind(x.Cause) != orrery.CauseManual
+	return !facts.HasSlots(x) && (hasItsTurn || orrery.Reason(x.Reason) == orrery.ReasonUnplaced)
 }
 
 // hasFailedSlot reports whether an open execution has got an automatic retry, or waits for one.

@@ -48,11 +48,18 @@ func ReplacedDueTime(tx *txn.Tx, x *txn.Execution) (latest *txn.Execution) {
 			continue
 		}
 		old := tx.Execution(id)
-		if isDueWithoutMember(old.ExecutionRecord) && old.Scope == x.Scope && work.KeyOf(x).Covers(work.KeyOf(old)) {
+		if old.Scope == x.Scope && isReplacedBy(old.ExecutionRecord, x) {
 			latest = old
 		}
 	}
 	return latest
+}
+
+// DropsDueTime reports whether a due time is missed if x ends for a reason: x stands in for that due time, and a person
+// stops x before it has started. That person means only x, and may well expect the due time to run.
+func DropsDueTime(x *txn.Execution, reason orrery.Reason) bool {
+	isStopped := reason == orrery.ReasonUser || reason == orrery.ReasonRejected
+	return x.StandsIn && isStopped && !work.HasStarted(x.ExecutionRecord)
 }
 
 // lacksDueTime reports, without decoding it, that an open execution has no due time. See [onlyWaits] for the reason.
@@ -64,9 +71,9 @@ func lacksDueTime(tx *txn.Tx, id uint64) bool {
 	return !peek.HasAny(record, field.ExecutionDue)
 }
 
-// isDueWithoutMember reports whether an execution for a due time has its turn, and has no member yet.
-func isDueWithoutMember(x *orrerypb.ExecutionRecord) bool {
-	return work.IsForDueTime(x) && x.Ready && !facts.HasSlots(x)
+// isReplacedBy reports whether old is for a due time, has its turn but no member yet, and manual does its work.
+func isReplacedBy(old *orrerypb.ExecutionRecord, manual *txn.Execution) bool {
+	return work.IsForDueTime(old) && old.Ready && !facts.HasSlots(old) && work.KeyOf(manual).Covers(work.KeyOf(old))
 }
 
 // onlyWaits reports, without decoding it, that an open execution has no slots and is no repair, so that [mayRetry] is

@@ -47,7 +47,7 @@ func Track(tx *txn.Tx, j *txn.Job, x *txn.Execution) (settled Settled) {
 		// The record from the execution's first end is gone: the work was done or dismissed meanwhile, or the record
 		// now names a newer run. The second end must not bring the record back.
 	case facts.IsFailure(x.Outcome) && retriesOtherWork(tx, j, x):
-	case facts.IsFailure(x.Outcome), isMiss(tx, x), isDropped(tx, j, x):
+	case facts.IsFailure(x.Outcome), isMiss(tx, x), isDropped(tx, j, x), DropsDueTime(x, orrery.Reason(x.Reason)):
 		mergeRecord(tx, j, newRecord(tx, j, x))
 	}
 	settled.Any = false // only a success is a recovery

@@ -158,9 +158,8 @@ func yieldToManual(tx *txn.Tx, j *txn.Job, x *txn.Execution, until int64) bool {
 	if by == 0 {
 		return false
 	}
-	x.TakenOverBy = by
 	tx.EmitCreated(x)
-	life.Skip(tx, x, orrery.ReasonReplaced, by)
+	life.SkipFor(tx, x, by)
 	return true
 }
 
