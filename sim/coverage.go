@@ -64,6 +64,8 @@ const (
 	probeAdopted        = "mark-after-other-run"
 	probeOutdated       = "success-outdated"
 	probeRedone         = "success-redone"
+	probeSkipMadeUp     = "skip-made-up-by-hand"
+	probeManualChainCut = "pause-cut-manual-chain"
 )
 
 var ownProbes = orrery.Probes{
@@ -132,6 +134,8 @@ var ownProbes = orrery.Probes{
 	{Name: probeAdopted, Component: "cluster", Marks: "work that another chain had done was marked as done"},
 	{Name: probeOutdated, Component: "cluster", Marks: "a repair left the success of a later job listed as undone"},
 	{Name: probeRedone, Component: "cluster", Marks: "a success ran again in its chain"},
+	{Name: probeSkipMadeUp, Component: "cluster", Marks: "a skipped due time was not missed, as a person had run it"},
+	{Name: probeManualChainCut, Component: "cluster", Marks: "a pause skipped a later job of a person's regular run"},
 	{Name: probeNamesake, Component: "agent", Marks: "an agent used the name of another member"},
 }
 
@@ -193,6 +197,15 @@ func (w *World) checkCommandProbes(c *promise.Commit) {
 		switch {
 		case e.GetKind() == store.EventMissed && orrery.Reason(e.GetReason()) == orrery.ReasonOverlap:
 			w.probe(probeDropReported)
+		case e.GetKind() == store.EventMissed && orrery.Reason(e.GetReason()) == orrery.ReasonPaused:
+			x := w.storedExecution(e.GetExecution())
+			if len(x.GetParents()) > 0 && x.Subject == 0 && !x.OwnDate {
+				w.probe(probeManualChainCut)
+			}
+		case e.GetKind() == store.EventSkipped && e.GetSkippedToNs() != 0:
+			if w.isMadeUpByHand(c, e) {
+				w.probe(probeSkipMadeUp)
+			}
 		case e.GetKind() == store.EventExecutionClosed && !isRoutine,
 			e.GetKind() == store.EventSkipped && orrery.Reason(e.GetReason()) == orrery.ReasonReplaced,
 			e.GetKind() == store.EventSkipped && orrery.Reason(e.GetReason()) == orrery.ReasonResumed:
@@ -202,6 +215,26 @@ func (w *World) checkCommandProbes(c *promise.Commit) {
 			}
 		}
 	}
+}
+
+// isMadeUpByHand reports whether a manual run since then is the reason why the due times that the commit c skips are
+// not missed. A named pause, a restore or a catch-up would be another reason.
+func (w *World) isMadeUpByHand(c *promise.Commit, skip *orrerypb.Event) bool {
+	x := w.storedExecution(skip.GetExecution())
+	if x == nil || x.Missed || x.Elsewhere || x.Pause != "" || orrery.Reason(x.Reason) == orrery.ReasonRestored {
+		return false
+	}
+	isCatchUp := func(e *orrerypb.Event) bool {
+		return e.GetUid() == x.Uid && orrery.CauseKind(e.GetCause()) == orrery.CauseCatchUp
+	}
+	if slices.ContainsFunc(c.Events, isCatchUp) {
+		return false
+	}
+	since := &orrerypb.ListExecutionsRequest{Job: x.JobName, FromNs: x.SkippedToNs, Looks: 10, Limit: 10}
+	answer := w.replica.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: since}})
+	return slices.ContainsFunc(answer.GetExecutions(), func(y *orrerypb.ExecutionRecord) bool {
+		return orrery.CauseKind(y.Cause) == orrery.CauseManual
+	})
 }
 
 // storedExecution returns the record of an execution, or nil if it is no longer kept.
