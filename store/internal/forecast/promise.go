@@ -77,23 +77,37 @@ func promiseAfter(
 // promisedDate returns the date of a stored promise whose first due time has come. root is the job whose schedule
 // starts the chain.
 //
-// The date is that of root's last due time before finish_by, so an edit of the schedule can change it. The stored date
-// stays if that last due time has already passed, and root either has a run or a pending due time for the stored date,
-// or has decided a later due time.
+// The date is that of root's last due time before finish_by, so an edit of the schedule or of a calendar can change it.
+// A due time that root has reached counts even if the edit has removed it. The stored date stays if root has no due time
+// left before finish_by, and has a run or a pending due time for the stored date.
 func promisedDate(q txn.Query, stored *orrerypb.FinishCheck, def, root *defs.Definition, now time.Time) int32 {
-	last, date := lastDue(root, def.Job.FinishAfter(wire.Time(stored.DueNs), q.State.Config()))
-	if last.Before(wire.Time(stored.DueNs)) { // the new schedule has no due time for this promise
-		return stored.Date
-	}
-	if date == stored.Date || last.After(now) {
+	by := def.Job.FinishAfter(wire.Time(stored.DueNs), q.State.Config())
+	last, date := lastDue(root, by)
+	isScheduled := !last.Before(wire.Time(stored.DueNs)) // the present schedule has a due time for this promise
+	if isScheduled && (date == stored.Date || last.After(now)) {
 		return date
 	}
 	j := load.Job(q.KV, root.Record.Uid)
 	p := progressOf(q, root, j, last, stored.Date)
-	if p.Open || p.Ended != orrery.OutcomeNone || !p.Due.IsZero() || j.LastDecidedNs > wire.Nanos(last) {
+	if p.Open || p.Ended != orrery.OutcomeNone || !p.Due.IsZero() {
 		return stored.Date
 	}
-	return date
+	reached := lastReached(j, now)
+	switch {
+	case isScheduled && !reached.After(last):
+		return date
+	case reached.Before(wire.Time(stored.DueNs)), !reached.Before(by):
+		return stored.Date
+	}
+	return min(stored.Date, int32(root.Schedule.DateOf(reached)))
+}
+
+// lastReached returns a job's first undecided due time if that has come, and otherwise its last decided one, or zero.
+func lastReached(j *orrerypb.JobState, now time.Time) time.Time {
+	if facts.IsDue(j.NextNs, now.UnixNano()) {
+		return wire.Time(j.NextNs)
+	}
+	return wire.Time(j.LastDecidedNs)
 }
 
 // isFinishBy reports whether the instant at, in Unix nanoseconds, is the job's finish_by on some day.
