@@ -56,6 +56,9 @@ func (s *Scheduler) promiseAfter(j *Job, after time.Duration) promise {
 			// A ping has claimed it before an edit.
 			known = known[1:]
 		}
+		if root.Disabled && !root.over && due >= root.decided { // that lets no later job off its promise
+			return s.scheduledAfter(root, max(due, s.Now))
+		}
 		if i := slices.IndexFunc(known, func(d time.Duration) bool { return d > due }); i >= 0 {
 			return known[i]
 		}
