@@ -8,6 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
@@ -61,6 +62,9 @@ func moveLateSlotForward(x *txn.Execution, i int) int {
 // [life.CloseIfDone].
 func DropLateSlots(x *txn.Execution) {
 	first := items.FirstAwaited(x.ExecutionRecord)
+	if first == len(x.Slots) {
+		return
+	}
 	for _, slot := range x.Slots[first:] {
 		x.Absent = append(x.Absent, slot.Member)
 		x.AbsentCount++
@@ -68,6 +72,7 @@ func DropLateSlots(x *txn.Execution) {
 		x.Absent = x.Absent[:min(len(x.Absent), MaxAbsent)]
 	}
 	x.Slots = x.Slots[:first]
+	chains.ReviewByMember(x)
 }
 
 // GiveUpLate handles the leader's report that the members of x's late slots have stayed away. If the first of slots

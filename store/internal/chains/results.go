@@ -44,6 +44,11 @@ func keepLatestResults(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord) 
 	x.ByMember = x.ByMember || (len(last.Result.GetResults()) > 0 && runsOnSeveral(x.Def, x.ExecutionRecord))
 }
 
+// ReviewByMember stops keying the results of x by member, if only slots that have since been removed were the reason.
+func ReviewByMember(x *txn.Execution) {
+	x.ByMember = x.ByMember && runsOnSeveral(x.Def, x.ExecutionRecord)
+}
+
 // trimSlot shrinks a slot of a fan-out to its share of the size limits, after one of the slot's attempts has ended. p
 // is the progress of the execution. final says that no retry follows, so the slot's results are charged to
 // p.ResultBytes.
