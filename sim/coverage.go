@@ -64,6 +64,7 @@ const (
 	probeAdopted        = "mark-after-other-run"
 	probeOutdated       = "success-outdated"
 	probeRedone         = "success-redone"
+	probeOwedJoin       = "join-owed"
 	probeSkipMadeUp     = "skip-made-up-by-hand"
 	probeManualChainCut = "pause-cut-manual-chain"
 )
@@ -134,6 +135,7 @@ var ownProbes = orrery.Probes{
 	{Name: probeAdopted, Component: "cluster", Marks: "work that another chain had done was marked as done"},
 	{Name: probeOutdated, Component: "cluster", Marks: "a repair left the success of a later job listed as undone"},
 	{Name: probeRedone, Component: "cluster", Marks: "a success ran again in its chain"},
+	{Name: probeOwedJoin, Component: "cluster", Marks: "an owed run with several parents ended"},
 	{Name: probeSkipMadeUp, Component: "cluster", Marks: "a skipped due time was not missed, as a person had run it"},
 	{Name: probeManualChainCut, Component: "cluster", Marks: "a pause skipped a later job of a person's regular run"},
 	{Name: probeNamesake, Component: "agent", Marks: "an agent used the name of another member"},
@@ -249,6 +251,9 @@ func (w *World) storedExecution(id uint64) *orrerypb.ExecutionRecord {
 
 // checkWorkProbes checks the probes that the record of an execution shows when it has just ended.
 func (w *World) checkWorkProbes(x *orrerypb.ExecutionRecord) {
+	if len(x.Parents) > 1 && x.Owed {
+		w.probe(probeOwedJoin)
+	}
 	outcome := orrery.Outcome(x.GetOutcome())
 	switch {
 	case outcome == orrery.OutcomeSucceeded && x.QueuedBoot:

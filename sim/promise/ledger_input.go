@@ -90,14 +90,19 @@ func (r *reader) takesInput(x *execution) (takes bool) {
 }
 
 // latestParents returns the latest end of each job that a new chained execution needs, in its chain.
-func (r *reader) latestParents(x *execution) (parents []*execution) {
-	for _, need := range x.version.def.Needs {
+func (r *reader) latestParents(x *execution) []*execution {
+	return r.latestEnds(x.version.def.Needs, x.root)
+}
+
+// latestEnds returns the latest end of each needed job in the chain of root.
+func (r *reader) latestEnds(needs []orrery.Need, root orrery.ExecutionID) (parents []*execution) {
+	for _, need := range needs {
 		v := r.ledger.named(need.Job, r.point)
 		if v == nil {
 			continue
 		}
 		for _, p := range slices.Backward(v.job.executions) {
-			if cmp.Or(p.root, p.id) == x.root && p.countsInChain() {
+			if cmp.Or(p.root, p.id) == root && p.countsInChain() {
 				parents = append(parents, p)
 				break
 			}

@@ -57,6 +57,25 @@ func (p task) String() string {
 // sameWork reports whether a success of one of two executions of a job makes the other needless.
 func (x *execution) sameWork(y *execution) bool { return x.task == y.task }
 
+// handedWork returns the work that the parents hand to the job that an event adds to the outbox. A join is owed if any
+// parent is. The end that has just decided the join stands in for parents that the state has forgotten.
+func (r *reader) handedWork(added *orrerypb.Event) (w work) {
+	v := r.job(added).current()
+	if v == nil || len(v.def.Needs) < 2 || r.raised < fineWorkFrom {
+		return r.ended
+	}
+	for _, parent := range r.latestEnds(v.def.Needs, orrery.ExecutionID(added.GetRoot())) {
+		from := parent.work
+		if parent.mayHaveLeftHistory() {
+			from = r.ended
+		}
+		w.owed = w.owed || from.owed
+		w.firm = w.firm || from.firm
+		w.chain = cmp.Or(w.chain, from.chain)
+	}
+	return w
+}
+
 // workOf returns what an execution is for. birth is its first event, or that of its creation.
 func (r *reader) workOf(x *execution, birth *orrerypb.Event) (w work) {
 	origin := x.repairs

@@ -29,7 +29,7 @@ type reader struct {
 	dateRead map[string]bool   // see owesReadDate; it is renewed with dated
 	piped    map[*job]bool     // see inPipeline; likewise
 	ended    work              // of the execution that ended last
-	after    map[chainKey]work // for each decision, that of the end that it followed
+	after    map[chainKey]work // for each decision, that of the ends that it followed
 
 	openIn   map[orrery.ExecutionID]int // by root: open executions, and decisions in the outbox
 	repaired []orrery.ExecutionID       // the roots of the open chains in which an end was replaced
@@ -328,7 +328,7 @@ func (r *reader) event(e *orrerypb.Event) {
 		r.resumed(e)
 	case store.EventOutboxAdded:
 		r.openIn[orrery.ExecutionID(e.GetRoot())]++
-		r.after[chainKey{orrery.ExecutionID(e.GetParent()), orrery.UID(e.GetUid())}] = r.ended
+		r.after[chainKey{orrery.ExecutionID(e.GetParent()), orrery.UID(e.GetUid())}] = r.handedWork(e)
 	case store.EventOutboxSettled:
 		x := r.execution(e)
 		x.cause = orrery.CauseChain

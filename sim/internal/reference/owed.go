@@ -120,10 +120,10 @@ func (s *Scheduler) workOf(r *Run) work {
 	case Repaired:
 	case Chained:
 		w = r.tree.root.work
-		if n := len(r.parents); n > 0 {
-			w.owed = w.owed || r.parents[n-1].owed // by an edit since the root
-			w.firm = w.firm || r.parents[n-1].firm
-			w.chain = r.parents[n-1].chain
+		for _, parent := range r.parents {
+			w.owed = w.owed || parent.owed
+			w.firm = w.firm || parent.firm
+			w.chain = cmp.Or(w.chain, parent.chain)
 		}
 	default:
 		w = work{subject: r.ownSubject(), due: s.dueOfItsOwn(r)}

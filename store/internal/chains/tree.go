@@ -1,6 +1,7 @@
 package chains
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
@@ -205,15 +206,13 @@ func queueChild(
 		CreatedNs:  tx.At,
 		Date:       last.Date,
 		Backfill:   last.Backfill,
-		Owed:       last.Owed,
-		Yields:     last.Yields,
 		Subject:    last.Subject,
 		Occurrence: last.Occurrence,
-		Origin:     last.Origin,
 		OwnDate:    last.OwnDate,
 		PartOfList: last.PartOfList,
 		Inherited:  paramsFor(tx, tree, child),
 	}
+	inheritOwed(tx, row, last)
 	tx.UpdateBackfill(row.Backfill, func(b *orrerypb.BackfillRecord) {
 		bookings.EnsureBackfillPart(tx, b, child).Total++
 		b.Open++
@@ -226,6 +225,25 @@ func queueChild(
 		tx.KV.Put(records.ChainOutbox.Key(parent, child.Uid), records.Encode(row))
 	}
 	tx.EmitJob(child, &orrerypb.Event{Kind: event.OutboxAdded, Parent: parent, Root: tree.Root})
+}
+
+// inheritOwed makes the child in row owed if one of its parents is, and gives it the origin of such a parent. last, the
+// execution that has just ended, need not be a parent of a join. It stands in for parents that have left the history.
+func inheritOwed(tx *txn.Tx, row *orrerypb.OutboxRow, last *txn.Execution) {
+	keepsTurn := false
+	for _, p := range row.Parents {
+		from := last.ExecutionRecord
+		if p.Execution != last.Id && tx.Has(feature.Work) {
+			// After a restore, the id may belong to an execution of another tree.
+			if parent := tx.Execution(p.Execution); parent != nil && parent.Root == row.Root {
+				from = parent.ExecutionRecord
+			}
+		}
+		row.Owed = row.Owed || from.Owed
+		row.Origin = cmp.Or(row.Origin, from.Origin)
+		keepsTurn = keepsTurn || (from.Owed && !from.Yields)
+	}
+	row.Yields = row.Owed && !keepsTurn
 }
 
 // TakeFromOutbox removes the outbox row with the given key, and returns the child job with a new execution that is
