@@ -109,6 +109,7 @@ func (t *checker) checkLate() {
 // report that.
 func (h *History) unplaced() (reported map[orrery.ExecutionID]time.Duration, from time.Duration) {
 	reported, from = map[orrery.ExecutionID]time.Duration{}, forever
+	holdEnds := map[uint64]int64{} // the stamp of the latest, by execution
 	if h.Opening != nil && h.Opening.Meta.GetVersion() >= version3 {
 		from = h.start()
 	}
@@ -120,7 +121,8 @@ func (h *History) unplaced() (reported map[orrery.ExecutionID]time.Duration, fro
 		for _, command := range c.Entry.GetCommands() {
 			for _, item := range command.GetAssign().GetItems() {
 				id := orrery.ExecutionID(item.GetExecution())
-				if _, known := reported[id]; !known && len(item.GetSlots()) == 0 && from != forever {
+				_, known := reported[id]
+				if !known && len(item.GetSlots()) == 0 && from != forever && !isVoidReport(c, item, holdEnds) {
 					reported[id] = c.At
 				}
 			}
@@ -129,9 +131,19 @@ func (h *History) unplaced() (reported map[orrery.ExecutionID]time.Duration, fro
 			if e.GetKind() == store.EventVersionRaised && e.GetVersion() >= version3 {
 				from = min(from, c.At)
 			}
+			if e.GetKind() == store.EventHoldEnded {
+				holdEnds[e.GetExecution()] = e.GetAtNs()
+			}
 		}
 	}
 	return reported, from
+}
+
+// isVoidReport reports whether an item of the commit c is about a wait from before a hold, and has had no effect.
+func isVoidReport(c *Commit, item *orrerypb.AssignItem, holdEnds map[uint64]int64) bool {
+	isEffect := func(e *orrerypb.Event) bool { return e.GetExecution() == item.GetExecution() }
+	return item.GetReadyNs() != 0 && item.GetReadyNs() < holdEnds[item.GetExecution()] &&
+		!slices.ContainsFunc(c.Events, isEffect)
 }
 
 // checkUnplaced checks that leaders report an execution without a member only after the full waiting
