@@ -174,10 +174,16 @@ func (j *judge) learn(b promise.Break, c *promise.Commit) error {
 // recallWork gives the reference what it takes over from a state: the bookings of some jobs, and the verdicts of all.
 func (j *judge) recallWork(b promise.Break, lacksBookings func(*reference.Job) bool) error {
 	j.ref.ArchiveUnread = b.Opening().Meta.GetRestored().GetUnread() != nil && !b.Restore.RunMissed
+	hasPause := func(name string) bool {
+		return slices.ContainsFunc(b.Opening().Named, func(record *orrerypb.NamedRecord) bool {
+			return record.GetNamed().GetPause() != nil && record.GetNamed().GetName() == name
+		})
+	}
 	for _, view := range b.Opening().Jobs {
 		state := view.GetState()
 		if job := j.ref.Job(state.GetName()); job != nil {
 			j.ref.RecallVerdict(job, int(state.GetFailures()), state.GetOver())
+			j.ref.RecallFailurePause(job, hasPause)
 			if lacksBookings(job) {
 				j.ref.RecallBookings(job, j.recalledBookings(b.Opening().Bookings, job.Name))
 			}

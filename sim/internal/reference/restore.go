@@ -118,6 +118,14 @@ func (s *Scheduler) RecallVerdict(j *Job, failures int, isOver bool) {
 	}
 }
 
+// RecallFailurePause ends the pause that pause_after has written for a job, if the job has succeeded since and the
+// restored state lacks the pause. A restore repeats the successes that it knows, with their effect on that pause.
+func (s *Scheduler) RecallFailurePause(j *Job, hasPause func(name string) bool) {
+	if p := s.pause(j.failurePause()); p != nil && j.succeeded >= p.From && !hasPause(p.Name) {
+		s.deletePause(p.Name)
+	}
+}
+
 // RecallSpent makes the reference follow the cluster, whose restore has removed the ephemeral jobs that are known to
 // have succeeded.
 func (s *Scheduler) RecallSpent(isGone func(name string) bool) {
