@@ -170,7 +170,8 @@ func (u *undone) mayEndByInput(x *execution, byHand bool) bool {
 	if u.day != x.day || u.continuedBy(x) || old.version == nil || x.version == nil {
 		return false
 	}
-	if x.fansOut() && old.fansOut() && x.assigned && old.hasRows() {
+	hasChosenMembers := old.named != nil && !old.hasItems() // they are its rows even before an attempt
+	if x.fansOut() && old.fansOut() && x.assigned && (old.hasRows() || hasChosenMembers) {
 		hasSameList := x.task == u.task && x.version == old.version && x.version.def.Each.From == "" && x.hasItems()
 		return !hasSameList || x.outcome != orrery.OutcomeSucceeded || (x.formerEnds != nil && x.id < old.id)
 	}
