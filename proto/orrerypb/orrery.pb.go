@@ -15641,6 +15641,7 @@ type Booking struct {
 	Dismissed       bool                   `protobuf:"varint,320,opt,name=dismissed,proto3" json:"dismissed,omitempty"`                                    // version 8: a person has let its failure go
 	AwaitsArchive   bool                   `protobuf:"varint,410,opt,name=awaits_archive,json=awaitsArchive,proto3" json:"awaits_archive,omitempty"`       // version 9, with held: it is released once an unread archive turns out not to know its key
 	PredatesRestore bool                   `protobuf:"varint,411,opt,name=predates_restore,json=predatesRestore,proto3" json:"predates_restore,omitempty"` // version 9, with awaits_archive: it is from the snapshot, and no request has repeated it
+	OtherKey        string                 `protobuf:"bytes,412,opt,name=other_key,json=otherKey,proto3" json:"other_key,omitempty"`                       // version 9, of a file: that of its request
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -15820,6 +15821,13 @@ func (x *Booking) GetPredatesRestore() bool {
 		return x.PredatesRestore
 	}
 	return false
+}
+
+func (x *Booking) GetOtherKey() string {
+	if x != nil {
+		return x.OtherKey
+	}
+	return ""
 }
 
 // Body is a call or message in which a parameter had no value that fits. A retry reads it again.
@@ -23230,7 +23238,7 @@ type BookRequest struct {
 	Unchecked bool                   `protobuf:"varint,8,opt,name=unchecked,proto3" json:"unchecked,omitempty"`                  // nobody can be told that the values do not fit, so the run fails instead
 	NeedsRoom bool                   `protobuf:"varint,9,opt,name=needs_room,json=needsRoom,proto3" json:"needs_room,omitempty"` // store nothing unless it starts at once
 	// Version 7: the key that the same file had before an edit of the job's targets, or the same message in an earlier
-	// release. If that is booked with the same member, nothing is stored.
+	// release. If that is booked for the same file or message, nothing is stored.
 	OtherKey      string `protobuf:"bytes,80,opt,name=other_key,json=otherKey,proto3" json:"other_key,omitempty"`
 	OnlyAsks      bool   `protobuf:"varint,81,opt,name=only_asks,json=onlyAsks,proto3" json:"only_asks,omitempty"`     // version 7, with needs_room: store nothing, even if it could start
 	Body          *Body  `protobuf:"bytes,90,opt,name=body,proto3" json:"body,omitempty"`                              // version 7
@@ -29421,7 +29429,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0fforget_after_ns\x18\xa4\x03 \x01(\x03R\rforgetAfterNs\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd4\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf2\x04\n" +
 	"\aBooking\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x13\n" +
 	"\x05at_ns\x18\x02 \x01(\x03R\x04atNs\x12\x14\n" +
@@ -29444,7 +29452,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\tcontinues\x18\xb7\x02 \x01(\x04R\tcontinues\x12\x1d\n" +
 	"\tdismissed\x18\xc0\x02 \x01(\bR\tdismissed\x12&\n" +
 	"\x0eawaits_archive\x18\x9a\x03 \x01(\bR\rawaitsArchive\x12*\n" +
-	"\x10predates_restore\x18\x9b\x03 \x01(\bR\x0fpredatesRestore\"]\n" +
+	"\x10predates_restore\x18\x9b\x03 \x01(\bR\x0fpredatesRestore\x12\x1c\n" +
+	"\tother_key\x18\x9c\x03 \x01(\tR\botherKey\"]\n" +
 	"\x04Body\x12\x18\n" +
 	"\acontent\x18\x01 \x01(\fR\acontent\x12\x16\n" +
 	"\x06sealed\x18\x02 \x01(\bR\x06sealed\x12#\n" +

@@ -62,11 +62,15 @@ func (j *judge) request(entry *promise.Commit, c *orrerypb.Command, a *orrerypb.
 	switch body := c.GetBody().(type) {
 	case *orrerypb.Command_Book:
 		r := body.Book.GetRequest()
-		if r.GetOtherKey() != "" && a.GetKey() == r.GetOtherKey() { // the same file; the promise booked checks that
-			break
+		b := j.bookingOf(r)
+		if r.GetOtherKey() != "" && a.GetKey() != r.GetKey() { // the same file; the promise booked checks that
+			if !a.GetChanged() {
+				break
+			}
+			b.Key = a.GetKey() // one more member has seen it
 		}
 		j.checkSource(j.jobs[body.Book.GetBase().GetUid()], r)
-		j.ref.Book(j.jobs[body.Book.GetBase().GetUid()], j.bookingOf(r))
+		j.ref.Book(j.jobs[body.Book.GetBase().GetUid()], b)
 	case *orrerypb.Command_CancelBooking:
 		j.ref.CancelBooking(j.jobs[a.GetUid()], body.CancelBooking.GetKey())
 	case *orrerypb.Command_SettleHeld:

@@ -114,13 +114,17 @@ func (t *checker) checkConfirmed(r *orrerypb.BookRequest, answer *orrerypb.Answe
 	}
 	t.checks++
 	if j == nil || !slices.ContainsFunc(j.bookings, func(b *booking) bool {
-		known := b.request.GetKey() == r.GetKey() ||
-			(b.request.GetKey() == r.GetOtherKey() && b.request.GetMember() == r.GetMember())
-		return known && b.at <= at && (answer.GetExecution() == 0 || (b.runs != nil && b.runs[0] == run))
+		return repeatsBooking(r, b.request) && b.at <= at && (answer.GetExecution() == 0 || (b.runs != nil && b.runs[0] == run))
 	}) {
 		t.violation(at, "the booking %q of %s was confirmed at %s with execution %d, but not made",
 			r.GetKey(), r.GetName(), moment(at), answer.GetExecution())
 	}
+}
+
+// repeatsBooking reports whether two requests have a key in common, as those for one file have after an edit of targets.
+func repeatsBooking(r, former *orrerypb.BookRequest) bool {
+	isShared := func(key string) bool { return key != "" && (key == former.GetKey() || key == former.GetOtherKey()) }
+	return isShared(r.GetKey()) || isShared(r.GetOtherKey())
 }
 
 // withoutRoom returns when a job was disabled, or had as many executions as its overlap policy allows. Without a limit,

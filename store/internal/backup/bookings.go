@@ -194,7 +194,7 @@ func resetBooking(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking, x *or
 		AtNs: cmp.Or(x.DueNs, tx.At), Values: x.Given,
 		Continues: pick.If(bookings.LatestRun(tx, j, key, b) != nil, x.Id, 0),
 		Dated:     b.Dated, Date: b.Date, Source: b.Source, Member: b.Member,
-		SeenBy: b.SeenBy, Author: b.Author, Body: b.Body,
+		SeenBy: b.SeenBy, Author: b.Author, Body: b.Body, OtherKey: b.OtherKey,
 	})
 }
 

@@ -40,6 +40,9 @@ func Set(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) {
 		if listsAsFailed(tx, former) {
 			tx.KV.Del(FailedKey(j.Uid, key, former))
 		}
+		if former.OtherKey != "" {
+			tx.KV.Del(OtherKeyRow(j.Uid, key, former.OtherKey))
+		}
 		count(former, value, math.MaxUint64) // adding this wraps around, and so subtracts one
 	}
 	if b != nil {
@@ -50,6 +53,9 @@ func Set(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) {
 		}
 		if listsAsFailed(tx, b) {
 			tx.KV.Put(FailedKey(j.Uid, key, b), "")
+		}
+		if b.OtherKey != "" {
+			tx.KV.Put(OtherKeyRow(j.Uid, key, b.OtherKey), "")
 		}
 		count(b, value, 1)
 	}
@@ -92,6 +98,21 @@ func IndexKey(uid uint64, key string, b *orrerypb.Booking) string {
 // [IndexKey].
 func FailedKey(uid uint64, key string, b *orrerypb.Booking) string {
 	return records.FailedBookings.Key(uid, b.AtNs, key)
+}
+
+// OtherKeyRow returns the key of a file's booking in [records.OtherKeys].
+func OtherKeyRow(uid uint64, key, otherKey string) string {
+	return records.OtherKeys.Key(uid, otherKey+"/"+key)
+}
+
+// WithOtherKey returns the key of one of the job's bookings that have the given other key, or "".
+func WithOtherKey(tx *txn.Tx, uid uint64, otherKey string) (key string) {
+	prefix := OtherKeyRow(uid, "", otherKey)
+	tx.KV.Scan(prefix, "", func(row, _ string) bool {
+		key = row[len(prefix):]
+		return false
+	})
+	return key
 }
 
 // listsAsFailed reports whether a booking belongs in [records.FailedBookings].

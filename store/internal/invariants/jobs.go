@@ -261,6 +261,9 @@ func (c *checker) checkBookings(j *orrerypb.JobState) {
 			c.wantKeys[bookings.FailedKey(j.Uid, row[len(prefix):], b)] = ""
 			failed++
 		}
+		if b.OtherKey != "" {
+			c.wantKeys[bookings.OtherKeyRow(j.Uid, row[len(prefix):], b.OtherKey)] = ""
+		}
 		return true
 	})
 	first, _ := load.FirstBooking(c.kv, records.WaitingBookings, j.Uid)

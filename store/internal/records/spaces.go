@@ -321,6 +321,9 @@ var (
 	// FailedBookings has those of them that have failed or were lost.
 	FailedBookings = ByOwnerAndTime{declare(Space{Prefix: "failed/", Derived: true})}
 
+	// OtherKeys has the bookings of files by their other key, a slash, and their own key.
+	OtherKeys = ByOwnerAndName{declare(Space{Prefix: "otherkey/", Derived: true})}
+
 	// BookingWakes has jobs by when one of their bookings can start.
 	BookingWakes = ByTime{declare(Space{Prefix: "wake/", Derived: true})}
 

@@ -59,13 +59,7 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 	if j == nil || (request.Uid != 0 && request.Uid != j.Uid) {
 		return apply.Refuse(orrery.NotFound, "no job %q", request.GetName())
 	}
-	key, former := request.Key, load.Booking(tx.KV, j.Uid, request.Key)
-	// The same file or message may be booked under another key, from before an edit of the job or an upgrade.
-	if former == nil && request.OtherKey != "" && tx.Has(feature.Holds) {
-		if other := load.Booking(tx.KV, j.Uid, request.OtherKey); other != nil && other.Member == request.Member {
-			key, former = request.OtherKey, other
-		}
-	}
+	key, former := formerBooking(tx, j, request)
 	answer := &orrerypb.Answer{Uid: j.Uid, Version: j.Version, Key: key, Execution: former.GetExecution()}
 	// A waiting booking is replaced in two cases: it was made for a time that has not come yet, or a user postpones a
 	// user's booking to a future time.
@@ -93,6 +87,9 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 	}
 	if b.Member != "" && tx.Has(feature.Sources) {
 		b.SeenBy = []string{b.Member}
+	}
+	if isOfFile(tx, request) {
+		b.OtherKey = request.OtherKey
 	}
 	mayStart := !b.Held && !command.Paused && !tx.CatalogChanged && !tx.Meta.Paused && !life.IsPaused(tx, j)
 	// A new booking does not overtake a waiting booking that is due.
@@ -197,29 +194,6 @@ func MakeSpaceForBooking(tx *txn.Tx) bool {
 			bookings.DropOldest(tx, j)
 		} else {
 			tx.ReindexBookings(j) // the index still lists done bookings that this entry has removed
-		}
-	}
-	return true
-}
-
-// maxSeenBy limits how many members a booking lists as having seen its file. It is high enough that some of the members
-// remain when others fail.
-const maxSeenBy = 16
-
-// addSeenBy records that member has also seen the file for which b was booked, so that the booking's execution, retries
-// and repairs may run on that member too. It reports whether the member was added.
-func addSeenBy(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking, member string) bool {
-	if member == "" || len(b.SeenBy) == 0 || len(b.SeenBy) >= maxSeenBy ||
-		slices.Contains(b.SeenBy, member) || b.Outcome == uint32(orrery.OutcomeSucceeded) {
-		return false
-	}
-	b.SeenBy = append(b.SeenBy, member)
-	bookings.Set(tx, j, key, b)
-	if x := bookings.LatestRun(tx, j, key, b); x != nil && len(x.SeenBy) > 0 {
-		x.SeenBy = b.SeenBy
-		tx.SaveExecution(x)
-		if !x.Closed() {
-			tx.EmitExecution(x, &orrerypb.Event{Kind: event.FileSeen, Member: member, Rank: x.Rank})
 		}
 	}
 	return true
