@@ -13421,6 +13421,7 @@ type ItemRow struct {
 	ExitCode      int64                  `protobuf:"varint,7,opt,name=exit_code,json=exitCode,proto3" json:"exit_code,omitempty"`
 	Results       *Values                `protobuf:"bytes,8,opt,name=results,proto3" json:"results,omitempty"`                          // only in an ItemTable and as a source, like the following
 	ResultsCut    bool                   `protobuf:"varint,9,opt,name=results_cut,json=resultsCut,proto3" json:"results_cut,omitempty"` // there was no room for them
+	Root          uint64                 `protobuf:"varint,10,opt,name=root,proto3" json:"root,omitempty"`                              // version 9: of that execution, if it belongs to another chain
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13516,6 +13517,13 @@ func (x *ItemRow) GetResultsCut() bool {
 		return x.ResultsCut
 	}
 	return false
+}
+
+func (x *ItemRow) GetRoot() uint64 {
+	if x != nil {
+		return x.Root
+	}
+	return 0
 }
 
 // ItemTable is what a run that fanned out hands to the jobs after it. Version 8.
@@ -29179,7 +29187,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12+\n" +
 	"\x06source\x18\xe8\x02 \x01(\v2\x12.orrery.v1.ItemRowR\x06source\x12\x13\n" +
 	"\x04home\x18\xe9\x02 \x01(\tR\x04home\x12\x15\n" +
-	"\x05total\x18\x90\x03 \x01(\rR\x05total\"\xfe\x01\n" +
+	"\x05total\x18\x90\x03 \x01(\rR\x05total\"\x92\x02\n" +
 	"\aItemRow\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\rR\x05index\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12\x14\n" +
@@ -29190,7 +29198,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\texit_code\x18\a \x01(\x03R\bexitCode\x12+\n" +
 	"\aresults\x18\b \x01(\v2\x11.orrery.v1.ValuesR\aresults\x12\x1f\n" +
 	"\vresults_cut\x18\t \x01(\bR\n" +
-	"resultsCut\"\x98\x01\n" +
+	"resultsCut\x12\x12\n" +
+	"\x04root\x18\n" +
+	" \x01(\x04R\x04root\"\x98\x01\n" +
 	"\tItemTable\x12&\n" +
 	"\x04rows\x18\x01 \x03(\v2\x12.orrery.v1.ItemRowR\x04rows\x12\x14\n" +
 	"\x05total\x18\x02 \x01(\rR\x05total\x12\x19\n" +

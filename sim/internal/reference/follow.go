@@ -33,8 +33,11 @@ func (r *Run) followed() *Run { return r.Def.followedAmong(r.parents) }
 // handsItemsTo reports whether a run that has failed has items for a job all the same.
 func (r *Run) handsItemsTo(v *Version) bool {
 	return r.failed() && r.FansOut() && v.follows(r.Def.Name) && r.endedInThisRelease() &&
-		slices.ContainsFunc(r.rows(), (*Part).succeeded)
+		slices.ContainsFunc(r.rows(), func(p *Part) bool { return p.succeeded() && !p.isFromOutside(r.tree) })
 }
+
+// isFromOutside reports whether another chain than t has done a row.
+func (p *Part) isFromOutside(t *tree) bool { return p.Run != nil && p.Run.tree != t }
 
 // inPipeline reports whether a job takes the items of another, or hands on its own.
 func (s *Scheduler) inPipeline(j *Job) bool {
@@ -67,13 +70,16 @@ func (r *Run) rowOf(item Item) *Part {
 }
 
 // takeAvailable returns the items among some awaited rows that have succeeded in a parent, and the other rows.
-func takeAvailable(rows []*Part, parent *Run) (items []Item, rest []*Part) {
+// Those include the items that have passed the job of r in another chain.
+func (r *Run) takeAvailable(rows []*Part, parent *Run) (items []Item, rest []*Part) {
 	for _, p := range rows {
 		switch source := parent.rowOf(p.Item); {
 		case p.standing == awaited && parent == nil: // since an edit, there is nothing to wait for
 			items = append(items, p.Item)
 		case p.standing != awaited || !source.settled():
 			rest = append(rest, p)
+		case r.passedElsewhere(p.Item, source) != nil:
+			rest = append(rest, r.passedElsewhere(p.Item, source))
 		case source.succeeded():
 			items = append(items, p.Item)
 		default:
@@ -81,6 +87,42 @@ func takeAvailable(rows []*Part, parent *Run) (items []Item, rest []*Part) {
 		}
 	}
 	return items, rest
+}
+
+// passedElsewhere returns the success of the job of r for an item, in the other chain in which its parent has done the
+// row source. It returns nil if there is none.
+func (r *Run) passedElsewhere(item Item, source *Part) *Part {
+	if !source.isFromOutside(r.tree) || r.redoes {
+		return nil
+	}
+	other := source.Run.tree.latestEnd(r.Job)
+	if other == nil {
+		return nil
+	}
+	for _, done := range other.currentRows() {
+		if done.succeeded() && done.name() == source.name() {
+			return &Part{Run: other, Item: item, Member: done.Member, N: 1, outcome: Succeeded, result: done.result}
+		}
+	}
+	return nil
+}
+
+// latestEnd returns the run of a job that has ended last in a tree, even if its repair is open, or nil.
+func (t *tree) latestEnd(j *Job) (latest *Run) {
+	for _, r := range slices.Concat(t.ended, j.open) {
+		if r.Job == j && r.tree == t && r.Phase == Closed {
+			latest = r
+		} else if r.Job == j && r.tree == t {
+			latest = r.repairs
+		}
+	}
+	return latest
+}
+
+// setAside gives a run that gets its list the rows that it does not run.
+func (r *Run) setAside(rows []*Part) {
+	r.carried = append(r.carried, where(rows, (*Part).succeeded)...)
+	r.aside = where(rows, func(p *Part) bool { return !p.succeeded() })
 }
 
 // followUp repairs the runs of a tree that await items which have been settled since: first that of the job which has

@@ -45,11 +45,11 @@ func (r *Run) items() (all []Item, aside []*Part, err error) {
 	case r.repairsItems() && r.repair.Items != nil:
 		all, aside = r.again, r.aside
 	case r.repairsItems():
-		all, aside = takeAvailable(r.aside, parent)
+		all, aside = r.takeAvailable(r.aside, parent)
 		all = append(all, r.again...)
 		slices.SortFunc(all, func(a, b Item) int { return a.Index - b.Index })
 	case parent != nil:
-		all, aside = takeAvailable(parent.awaitedRows(), parent)
+		all, aside = r.takeAvailable(parent.awaitedRows(), parent)
 	default:
 		all, err = r.list(values)
 	}
@@ -135,7 +135,7 @@ func (s *Scheduler) endWithoutItems(r *Run) {
 		s.close(r, Failed, "parameters")
 		return
 	}
-	r.aside = aside
+	r.setAside(aside)
 	s.closeByRows(r)
 }
 
@@ -149,7 +149,8 @@ func (r *Run) addParts(members []string) {
 	}
 	if r.hasItems() {
 		all, aside, _ := r.items() // see LacksItems
-		items, r.aside = all, aside
+		items = all
+		r.setAside(aside)
 		members = make([]string, len(items))
 	}
 	for i, m := range members {

@@ -214,7 +214,7 @@ func (s *Scheduler) RecallEnd(r *Run, outcome Outcome, reason string) {
 	ranOut := r.Phase == Ready && (outcome == Succeeded || reason == "incomplete")
 	if ranOut && r.LacksItems() {
 		_, aside, _ := r.items()
-		r.aside = aside
+		r.setAside(aside)
 	}
 	s.close(r, outcome, reason)
 	s.dropFollows()

@@ -98,7 +98,8 @@ func AbandonFollowUp(tx *txn.Tx, x *txn.Execution, reason orrery.Reason) {
 
 // planFollowed returns the plan for an execution that follows the items of parent. An item that has succeeded or was
 // marked as done in the parent gets a slot. An item that was skipped in the parent is skipped here too, and the
-// parent's other items are awaited. It fails if the parent's item table is gone.
+// parent's other items are awaited. An item that has passed both jobs in another chain does not run again. It fails if
+// the parent's item table is gone.
 func planFollowed(q txn.Query, x *txn.Execution, parent *orrerypb.Parent) (ItemPlan, error) {
 	table := latestTable(q.KV, load.Tree(q.KV, x.Root), parent)
 	if table == nil {
@@ -110,12 +111,17 @@ func planFollowed(q txn.Query, x *txn.Execution, parent *orrerypb.Parent) (ItemP
 	}
 	wanted := plan.Items
 	plan.Items = nil
+	elsewhere := otherChains{}
 	for _, item := range wanted {
 		source := findRow(table, item.Index, item.Text)
 		if state := items.StateOf(source); source != nil && !state.GoesOn() {
 			state = pick.If(state == items.Skipped, items.Skipped, items.Awaited)
 			row := &orrerypb.ItemRow{Index: item.Index, Text: item.Text, State: string(state)}
 			plan.Others = append(plan.Others, row)
+			continue
+		}
+		if passed := elsewhere.passedItem(q, x, source); passed.row != nil {
+			plan.carry(item, passed)
 			continue
 		}
 		item.Source = receiveRow(q.State, x, source, table.Scope)

@@ -18,6 +18,9 @@ type ItemPlan struct {
 	Others  []*orrerypb.ItemRow // the run's other items, such as those that have succeeded already
 	Total   int                 // the length of the list in the run's first execution
 	ByIndex bool                // results are keyed by index, because the items' texts are unfit as keys
+
+	// carried has the results of those Others that have passed the job in another chain, by [items.Key].
+	carried map[string]*orrerypb.Values
 }
 
 // PlanItems returns the plan for x, whose job has the key each. The items come from the first source that applies: the

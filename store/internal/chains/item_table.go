@@ -86,7 +86,11 @@ func handOnItems(tx *txn.Tx, tree *orrerypb.TreeRecord, x *txn.Execution, end *o
 	end.FannedOut = items.HasRows(x.ExecutionRecord)
 	rows := items.Rows(x.ExecutionRecord)
 	end.Rows = uint32(len(rows))
-	end.RowsDone = items.Count(rows, items.State.GoesOn)
+	done := items.Filter(rows, items.State.GoesOn)
+	if facts.IsFailure(x.Outcome) { // items that another chain has done continue there, and start no job here
+		done = slices.DeleteFunc(done, func(row *orrerypb.ItemRow) bool { return row.Root != 0 })
+	}
+	end.RowsDone = uint32(len(done))
 	if table := newTable(x.ExecutionRecord, rows); table != nil {
 		tree.Tables = append(tree.Tables, table)
 	}

@@ -1,6 +1,7 @@
 package owed
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 	"github.com/orrery-scheduler/orrery/store/internal/values"
 )
@@ -69,6 +71,7 @@ func newItemRun(x *txn.Execution) itemRun {
 	for _, row := range items.Rows(x.ExecutionRecord) {
 		r.rows[row.Text] = row
 		if items.StateOf(row) == items.Succeeded && row.Execution == x.Id {
+			row.Root = x.Root
 			r.succeeded[row.Text] = row
 		}
 	}
@@ -148,7 +151,7 @@ func handedOverTo(tx *txn.Tx, old *txn.Execution, row *orrerypb.ItemRow) uint64 
 	parent := ExecutionRecord(tx, facts.ParentNamed(load.BriefTree(tx.KV, old.Root).GetEnded(), followed).GetExecution())
 	for _, done := range parent.GetDoneElsewhere() {
 		if done.Text == row.Text {
-			return ExecutionRecord(tx, done.Execution).GetRoot()
+			return cmp.Or(done.Root, ExecutionRecord(tx, done.Execution).GetRoot())
 		}
 	}
 	return 0
@@ -159,6 +162,7 @@ func handedOverTo(tx *txn.Tx, old *txn.Execution, row *orrerypb.ItemRow) uint64 
 func noteDoneElsewhere(old *txn.Execution, row, done *orrerypb.ItemRow, results *orrerypb.Values) {
 	old.DoneElsewhere = append(old.DoneElsewhere, &orrerypb.ItemRow{
 		Index: row.Index, Text: row.Text, State: done.State, Execution: done.Execution, Slot: done.Slot, Member: done.Member,
+		Root: pick.If(done.Root != old.Root, done.Root, 0),
 	})
 	key := items.Key(old.ExecutionRecord, row)
 	old.Carried = maps.Clone(old.Carried) // the execution that old repairs may share the map

@@ -1,0 +1,92 @@
+package chains
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+	"github.com/orrery-scheduler/orrery/store/internal/values"
+)
+
+// An item that another chain has done continues in that chain. When the first chain is repaired, its later jobs take
+// over the item's successes and results from there, so a job that collects all items still gets the whole list.
+//
+//	first chain   extract  a ✗  b ✗ ──────────────────── retry: b ✓ ── load  b ✓, a from the second chain
+//	second chain              extract  a ✓ ── load  a ✓
+
+// passedItem is the success of an item in another chain. The zero value stands for no success.
+type passedItem struct {
+	row     *orrerypb.ItemRow
+	results *orrerypb.Values // may be nil
+}
+
+// otherChains caches the items that one job has done in other chains, by root and by text.
+type otherChains map[uint64]map[string]passedItem
+
+// passedItem returns the success of the job of x for an item, in the other chain in which the parent job has done that
+// item. source is the parent's row, and may be nil. An item that a person wants x to run again has no such success.
+func (c otherChains) passedItem(q txn.Query, x *txn.Execution, source *orrerypb.ItemRow) passedItem {
+	root := source.GetRoot()
+	isItem := func(item *orrerypb.Item) bool { return item.Index == source.Index }
+	if root == 0 || x.Redoes || slices.ContainsFunc(x.Rerun, isItem) {
+		return passedItem{}
+	}
+	if c[root] == nil {
+		c[root] = passedIn(q, x, root)
+	}
+	return c[root][source.Text]
+}
+
+// passedIn returns the items that the job of x has done in the chain of root, by their texts. It reads the latest end
+// that the history has, which describes the whole run.
+func passedIn(q txn.Query, x *txn.Execution, root uint64) map[string]passedItem {
+	all := map[string]passedItem{}
+	ids := slices.DeleteFunc(load.AllClosedIDs(q.KV, x.Uid), func(id uint64) bool { return id < root })
+	slices.Sort(ids)
+	for _, id := range slices.Backward(ids) {
+		other := load.Execution(q.KV, id)
+		if other.GetRoot() != root || other.Outcome == 0 || other.Scope != x.Scope || !facts.CountsInChain(other) {
+			continue
+		}
+		results := values.ResultsByKey(other)
+		for _, row := range items.Filter(items.CurrentRows(other), items.State.GoesOn) {
+			row.Root = root
+			all[row.Text] = passedItem{row, results[items.Key(other, row)]}
+		}
+		break
+	}
+	return all
+}
+
+// carry adds an item that another chain has done to the plan's other items. The caller sorts those.
+func (plan *ItemPlan) carry(item *orrerypb.Item, passed passedItem) {
+	done := passed.row
+	row := &orrerypb.ItemRow{
+		Index: item.Index, Text: item.Text, State: done.State,
+		Execution: done.Execution, Slot: done.Slot, Member: done.Member, Root: done.Root,
+	}
+	plan.Others = append(plan.Others, row)
+	if passed.results == nil {
+		return
+	}
+	if plan.carried == nil {
+		plan.carried = map[string]*orrerypb.Values{}
+	}
+	plan.carried[items.Key(&orrerypb.ExecutionRecord{ByIndex: plan.ByIndex}, row)] = passed.results
+}
+
+// CarryResults gives x the results that its plan has taken over from other chains.
+func CarryResults(x *txn.Execution, plan ItemPlan) {
+	if len(plan.carried) == 0 {
+		return
+	}
+	all := map[string]*orrerypb.Values{} // the execution that x repairs may share x.Carried
+	maps.Copy(all, x.Carried)
+	maps.Copy(all, plan.carried)
+	x.Carried = all
+	x.ByMember = true
+}
