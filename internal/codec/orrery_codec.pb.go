@@ -7252,6 +7252,13 @@ func sizeExecutionRecord(m *orrerypb.ExecutionRecord) int {
 	if m.StandsIn {
 		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.StandsIn))
 	}
+	if len(m.ItemRuns) > 0 {
+		packed := 0
+		for _, v := range m.ItemRuns {
+			packed += protowire.SizeVarint(uint64(v))
+		}
+		n += 2 + protowire.SizeBytes(packed)
+	}
 	return n
 }
 
@@ -7261,6 +7268,13 @@ func putExecutionRecord(w field.Writer, m *orrerypb.ExecutionRecord) field.Write
 	}
 	if b := *unknownExecutionRecord.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if len(m.ItemRuns) > 0 {
+		end := w.Free()
+		for i := len(m.ItemRuns) - 1; i >= 0; i-- {
+			w = w.RawVarint(uint64(m.ItemRuns[i]))
+		}
+		w = w.Wrap(3602, end)
 	}
 	if m.StandsIn {
 		w = w.Varint(3544, protowire.EncodeBool(m.StandsIn))
@@ -7943,6 +7957,14 @@ func mergeExecutionRecord(m *orrerypb.ExecutionRecord, b []byte, depth int) bool
 			m.QueuedBoot = r.Varint() != 0
 		case 3536:
 			m.Yields = r.Varint() != 0
+		case 3602:
+			list := r.Bytes()
+			m.ItemRuns = slices.Grow(m.ItemRuns, min(len(list), 64))
+			packed := field.NewReader(list)
+			for packed.More() {
+				m.ItemRuns = append(m.ItemRuns, uint64(packed.Varint()))
+			}
+			r.Require(packed.Done())
 		default:
 			return false
 		}
@@ -8150,6 +8172,9 @@ func cloneExecutionRecord(m *orrerypb.ExecutionRecord) *orrerypb.ExecutionRecord
 	c.QueuedBoot = m.QueuedBoot
 	c.Yields = m.Yields
 	c.StandsIn = m.StandsIn
+	if len(m.ItemRuns) > 0 {
+		c.ItemRuns = append(c.ItemRuns, m.ItemRuns...)
+	}
 	if b := *unknownExecutionRecord.In(m); len(b) > 0 {
 		*unknownExecutionRecord.In(c) = append([]byte{}, b...)
 	}

@@ -12473,6 +12473,7 @@ type ExecutionRecord struct {
 	Lacking       []*Item           `protobuf:"bytes,440,rep,name=lacking,proto3" json:"lacking,omitempty"`                                  // the absent members that have not caught up, by name in text; a repair inherits them
 	QueuedBoot    bool              `protobuf:"varint,441,opt,name=queued_boot,json=queuedBoot,proto3" json:"queued_boot,omitempty"`         // it is for a boot, and had to wait for its turn
 	Yields        bool              `protobuf:"varint,442,opt,name=yields,proto3" json:"yields,omitempty"`                                   // it is owed only because a command reads its date, so policies treat it like any other run
+	ItemRuns      []uint64          `protobuf:"varint,450,rep,packed,name=item_runs,json=itemRuns,proto3" json:"item_runs,omitempty"`        // of a catch-up: the manual executions for some of its items, since its due time
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13261,6 +13262,13 @@ func (x *ExecutionRecord) GetYields() bool {
 		return x.Yields
 	}
 	return false
+}
+
+func (x *ExecutionRecord) GetItemRuns() []uint64 {
+	if x != nil {
+		return x.ItemRuns
+	}
+	return nil
 }
 
 // Waiver is what a person has released a run from. A pause or a disabled job leaves it when it ends.
@@ -29039,7 +29047,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\rfailed_due_ns\x18\x90\x03 \x03(\x03R\vfailedDueNs\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xb9\x1d\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xd7\x1d\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -29164,7 +29172,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\alacking\x18\xb8\x03 \x03(\v2\x0f.orrery.v1.ItemR\alacking\x12 \n" +
 	"\vqueued_boot\x18\xb9\x03 \x01(\bR\n" +
 	"queuedBoot\x12\x17\n" +
-	"\x06yields\x18\xba\x03 \x01(\bR\x06yields\x1aM\n" +
+	"\x06yields\x18\xba\x03 \x01(\bR\x06yields\x12\x1c\n" +
+	"\titem_runs\x18\xc2\x03 \x03(\x04R\bitemRuns\x1aM\n" +
 	"\fCarriedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12'\n" +
 	"\x05value\x18\x02 \x01(\v2\x11.orrery.v1.ValuesR\x05value:\x028\x01\x1a:\n" +

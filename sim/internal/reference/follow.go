@@ -95,12 +95,17 @@ func (r *Run) passedElsewhere(item Item, source *Part) *Part {
 	if !source.isFromOutside(r.tree) || r.redoes {
 		return nil
 	}
-	other := source.Run.tree.latestEnd(r.Job)
+	return source.Run.tree.successOf(r.Job, item)
+}
+
+// successOf returns a row for an item that a job has done in a tree, or nil.
+func (t *tree) successOf(j *Job, item Item) *Part {
+	other := t.latestEnd(j)
 	if other == nil {
 		return nil
 	}
 	for _, done := range other.currentRows() {
-		if done.succeeded() && done.name() == source.name() {
+		if done.succeeded() && done.name() == item.Text {
 			return &Part{Run: other, Item: item, Member: done.Member, N: 1, outcome: Succeeded, result: done.result}
 		}
 	}

@@ -52,8 +52,25 @@ func (r *Run) items() (all []Item, aside []*Part, err error) {
 		all, aside = r.takeAvailable(parent.awaitedRows(), parent)
 	default:
 		all, err = r.list(values)
+		all, aside = r.withoutDoneByHand(all)
 	}
 	return all, aside, err
+}
+
+// withoutDoneByHand divides the items of a catch-up into those that are left, and the rows of those that people have run.
+func (r *Run) withoutDoneByHand(all []Item) (left []Item, done []*Part) {
+	for _, item := range all {
+		var row *Part
+		for _, t := range r.itemRuns {
+			row = cmp.Or(row, t.successOf(r.Job, item))
+		}
+		if row == nil {
+			left = append(left, item)
+		} else {
+			done = append(done, row)
+		}
+	}
+	return left, done
 }
 
 // list returns the items that the definition of a run names, as far as a person has chosen them.

@@ -88,6 +88,9 @@ func (s *Scheduler) replace(old *Run, how Repair) *Run {
 	s.refreshValues(r)
 	old.repairedBy = r
 	r.repairs = old
+	if !how.Redo {
+		r.itemRuns = old.itemRuns
+	}
 	if r.completes {
 		r.tree.open--
 	} else if !r.redoes {

@@ -201,6 +201,7 @@ type Run struct {
 	doer       *Run     // the run, other than its repair, that has done the work which it left
 	yieldedTo  *Run     // the run that has taken over from this repair or due time before its start
 	standsIn   bool     // a due time was skipped because this run was to do its work
+	itemRuns   []*tree  // of a catch-up: the chains that people have started for some of its items
 	halted     bool     // stop_after or a canary lets no more parts start
 	source     *Part    // only in the copy that finds the values of a part: see there
 

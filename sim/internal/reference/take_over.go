@@ -166,6 +166,10 @@ func (s *Scheduler) yieldToManual(r *Run) bool {
 		if isCandidate && (by.hasDoneWork() || isUnderWay) {
 			r.yieldedTo = by
 		}
+		isForItems := by.Job == j && by.Cause == Manual && len(by.only) > 0 && by.Date == r.Date
+		if isForItems && by.Created < until && by.input() == r.input() {
+			r.itemRuns = append(r.itemRuns, by.tree)
+		}
 	}
 	if r.yieldedTo == nil {
 		return false

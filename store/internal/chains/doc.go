@@ -27,7 +27,7 @@
 // The package assigns these fields of ExecutionRecord, in stored records or in copies:
 //
 //	Author ByIndex ByMember Carried Completes Date DueNs Given HandOver
-//	Inherited Lacking LeftOut Members OfMembers Others Outputs Parent Parents
-//	Partial Prefers Redoes RepairedBy Repairs RequestId Rerun Root SeenBy
-//	SharedGiven Total
+//	Inherited ItemRuns Lacking LeftOut Members OfMembers Others Outputs Parent
+//	Parents Partial Prefers Redoes RepairedBy Repairs RequestId Rerun Root
+//	SeenBy SharedGiven Total
 package chains

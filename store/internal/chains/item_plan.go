@@ -48,6 +48,9 @@ func PreviewItems(q txn.Query, x *txn.Execution) (ItemPlan, error) {
 	for i, text := range texts {
 		plan.Items = append(plan.Items, &orrerypb.Item{Index: uint32(i), Text: text})
 	}
+	for _, root := range x.ItemRuns {
+		plan.leaveOut(passedIn(q, x, root))
+	}
 	return plan, err
 }
 

@@ -62,6 +62,21 @@ func passedIn(q txn.Query, x *txn.Execution, root uint64) map[string]passedItem 
 	return all
 }
 
+// leaveOut takes the items that another chain has done out of the plan. If a list has an item twice, one is left.
+func (plan *ItemPlan) leaveOut(done map[string]passedItem) {
+	wanted := plan.Items
+	plan.Items = nil
+	for _, item := range wanted {
+		if passed := done[item.Text]; passed.row != nil {
+			plan.carry(item, passed)
+			delete(done, item.Text)
+		} else {
+			plan.Items = append(plan.Items, item)
+		}
+	}
+	items.Sort(plan.Others)
+}
+
 // carry adds an item that another chain has done to the plan's other items. The caller sorts those.
 func (plan *ItemPlan) carry(item *orrerypb.Item, passed passedItem) {
 	done := passed.row

@@ -32,6 +32,7 @@ func NewRepair(tx *txn.Tx, old *txn.Execution) *txn.Execution {
 	x.Completes = old.Completes ||
 		(old.Outcome == uint32(orrery.OutcomeSucceeded) && owed.MissesMembers(old.ExecutionRecord))
 	x.Redoes = old.Redoes && !facts.CountsInChain(old.ExecutionRecord)
+	x.ItemRuns = old.ItemRuns
 	x.Members = old.Members
 	x.ByMember = old.ByMember
 	x.Carried = old.Carried

@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
@@ -24,7 +25,7 @@ const maxByHand = 64
 // MadeUpBy returns the execution that has done or is doing the work of the new catch-up x, or 0. If the next due time
 // is for the same date, until is that time, so that one run makes up for one due time. Otherwise it is 0.
 func MadeUpBy(tx *txn.Tx, j *txn.Job, x *txn.Execution, until int64) uint64 {
-	if x.Occurrence != 0 || x.Elsewhere || !tx.Has(feature.RunsByHand) || tx.Knob("catch-up-beside-manual") {
+	if !mayBeMadeUp(tx, x) {
 		return 0
 	}
 	isFor := work.Overdue{Date: x.Date, Due: x.DueNs, Until: until}.IsMadeUpBy
@@ -39,6 +40,40 @@ func MadeUpBy(tx *txn.Tx, j *txn.Job, x *txn.Execution, until int64) uint64 {
 		}
 	}
 	return 0
+}
+
+// NoteItemRuns records in the new catch-up x which manual executions stand for some of its items. When x starts, it leaves
+// out the items that these have done by then. until is as for [MadeUpBy].
+func NoteItemRuns(tx *txn.Tx, j *txn.Job, x *txn.Execution, until int64) {
+	if j.Def.Job.Each.IsZero() || !mayBeMadeUp(tx, x) {
+		return
+	}
+	isFor := work.Overdue{Date: x.Date, Due: x.DueNs, Until: until}.IsMadeUpBy
+	ids := slices.Concat(load.AllClosedIDs(tx.KV, j.Uid), firstOpenIDs(tx.KV, j.Uid))
+	slices.Sort(ids)
+	for _, id := range slices.Backward(ids) {
+		run := tx.Execution(id)
+		if run.CreatedNs < x.DueNs {
+			break
+		}
+		isForItems := run.PartOfList && orrery.CauseKind(run.Cause) == orrery.CauseManual
+		if isForItems && isFor(run.Date, run.CreatedNs) && hasInputOf(run, x) {
+			x.ItemRuns = append(x.ItemRuns, id)
+		}
+	}
+}
+
+// hasInputOf reports whether the command of run is known to get the same values as that of x.
+func hasInputOf(run, x *txn.Execution) bool {
+	if run.Def == nil { // its version is gone
+		return run.Given == nil
+	}
+	return inputOf(run) == inputOf(x)
+}
+
+// mayBeMadeUp reports whether a person's run can do work of the catch-up x.
+func mayBeMadeUp(tx *txn.Tx, x *txn.Execution) bool {
+	return x.Occurrence == 0 && !x.Elsewhere && tx.Has(feature.RunsByHand) && !tx.Knob("catch-up-beside-manual")
 }
 
 // isRegularByHand reports whether a person has asked for x, or for the run that it retries, and x does all that a due

@@ -23,6 +23,6 @@
 //
 // The package assigns these fields of ExecutionRecord, in stored records or in copies:
 //
-//	ByMember Carried DoneBy DoneElsewhere Lacking Occurrence Origin Owed OwnDate
-//	PartOfList Subject Undone Yields
+//	ByMember Carried DoneBy DoneElsewhere ItemRuns Lacking Occurrence Origin Owed
+//	OwnDate PartOfList Subject Undone Yields
 package owed

@@ -152,10 +152,11 @@ func applyDecision(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision, members []*orre
 }
 
 // yieldToManual skips the new catch-up x if a person's run makes up for it, and reports whether it has. until is as for
-// [owed.MadeUpBy].
+// [owed.MadeUpBy]. A catch-up that runs leaves out the items that people have run.
 func yieldToManual(tx *txn.Tx, j *txn.Job, x *txn.Execution, until int64) bool {
 	by := owed.MadeUpBy(tx, j, x, until)
 	if by == 0 {
+		owed.NoteItemRuns(tx, j, x, until)
 		return false
 	}
 	tx.EmitCreated(x)
