@@ -25,6 +25,7 @@ func TestAReturningMemberGetsNoWorkBeforeItsResultIsApplied(t *testing.T) {
 	k := remoteHarness(t, orrery.Job{Tags: inBerlin, Retry: orrery.Retry{Max: 1}}, "w1")
 	id, run := k.cutOff()
 	k.elapsed(id, 0, 1)
+	k.trigger() // the success withdraws the first manual run
 	next := k.trigger()
 	k.open("w1", &orrerypb.HeldAttempt{Attempt: run.Attempt, Ended: true})
 	k.passing(3*time.Second, "m1", "w1")

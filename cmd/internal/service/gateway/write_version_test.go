@@ -37,7 +37,7 @@ func TestNoComputedRequestGainsAFieldUnchecked(t *testing.T) {
 		&orrerypb.CancelRequest{}:        2,
 		&orrerypb.PauseRequest{}:         2,
 		&orrerypb.BackfillRequest{}:      3,
-		&orrerypb.StartBackfillRequest{}: 13, // the last four matter only in a state of version 9
+		&orrerypb.StartBackfillRequest{}: 14, // the last five matter only in a state of version 9
 		&orrerypb.ClearHistoryRequest{}:  1,
 		&orrerypb.BookRequest{}:          15,
 		&orrerypb.RenameJobRequest{}:     3,
