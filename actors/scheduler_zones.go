@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -38,7 +39,9 @@ func (s *Scheduler) follow(m NextDuesRead) {
 		// Its pause may end at another time; Apply notes early runs.
 		paused, early := job.State.GetPausedBy() != "", job.Last.Sub(now) > s.maxAhead
 		if next := s.movedDue(job, now); !next.Equal(job.Head) || paused || early {
-			moved = append(moved, movedTo(s.catalog, job.Definition, job.Head, next, now))
+			item := movedTo(s.catalog, job.Definition, job.Head, next, now)
+			s.passRepeat(job, item, now)
+			moved = append(moved, item)
 		}
 	}
 	s.updatingUID = m.Last
@@ -54,6 +57,31 @@ func (s *Scheduler) follow(m NextDuesRead) {
 		Revision: s.catalog.Revision(),
 		Body:     &orrerypb.Command_MoveDue{MoveDue: move},
 	}, now)
+}
+
+// passRepeat changes an item that would move a job's head to the only due time for a date that has run: 08:00 has run in
+// London, and comes again in Los Angeles. The head then moves beyond that due time. The item's Skip, without the name of
+// a pause, asks Apply to skip the due time with a new pause instead, if it can.
+func (s *Scheduler) passRepeat(job store.NextDue, item *orrerypb.MovedDue, now time.Time) {
+	times, head := s.timeline(job.Definition, job.Head, job.State)
+	next := wire.Time(item.NextNs)
+	if job.LastDate == 0 || times == nil || next.IsZero() || next.Equal(head) || job.Job.Elsewhere() {
+		return
+	}
+	if later(job.Last, s.catalog.LastEdit(job.Definition)).After(now) {
+		return // the head moves because the time has stepped back
+	}
+	repeat := schedule.OnlyDueAhead(times, job.LastDate, next.Add(-1))
+	isSkipped := item.Skip.GetFromNs() <= item.NextNs && wire.Nanos(repeat) < item.Skip.GetUntilNs()
+	if repeat.IsZero() || isSkipped {
+		return
+	}
+	if item.Skip == nil {
+		item.Skip = &orrerypb.MovedSkip{
+			FromNs: item.NextNs, UntilNs: wire.Nanos(repeat.Add(pause.SkipLength)), Timezone: times.Zone().String(),
+		}
+	}
+	item.NextNs = wire.Nanos(times.Next(repeat))
 }
 
 // movedDue returns the next due time of a job by our zone data and clock. Schedules that we

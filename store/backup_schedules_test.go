@@ -110,7 +110,7 @@ func TestRunMissedRepeatsNoDueTimeThatHasLeftTheHistory(t *testing.T) {
 	}
 }
 
-func TestThePlanNamesAJobThatIsDueAgainForItsDate(t *testing.T) {
+func TestARestoreDoesNotRepeatADate(t *testing.T) {
 	s := scripted(t, "set-archive file:///a", "put moved schedule=0_15_*_*_* next=15h", "put idle schedule=0_15_*_*_* next=15h",
 		"put hourly schedule=0_*_*_*_* next=1h", "put same schedule=0_8_*_*_* next=8h")
 	r := backUp(t, s)
@@ -121,11 +121,33 @@ func TestThePlanNamesAJobThatIsDueAgainForItsDate(t *testing.T) {
 	onLatest(t, s, "at 8h", "fire moved fires=450m next=1890m", "work # ok", "fire hourly fires=450m next=1890m", "work # ok",
 		"fire same fires=8h next=32h", "work # ok")
 	r.at = 12 * time.Hour
-	_, plan := r.into("OLD", s)
-	wantLines(t, linesWith(plan, "run job"), "run job moved has_run")
+	check := func(restored *script, plan []string) {
+		t.Helper()
+		wantLines(t, append(linesWith(plan, "run job"), linesWith(plan, " pause ")...), "skip pause skip-moved has_run")
+		pauses := defs.AllJobPauses(restored.state.data.Catalog)
+		if len(pauses) != 1 || !pauses[0].From.Equal(epoch.Add(15*time.Hour)) || pauses[0].Missed != orrery.MissedSkip {
+			t.Errorf("the pauses are %v", pauses)
+		}
+	}
+	check(r.into("OLD", s))
 	r.readArchive(s)
-	_, plan = r.into("NEW", scripted(t))
-	wantLines(t, linesWith(plan, "run job"), "run job moved has_run")
+	check(r.into("NEW", scripted(t)))
+}
+
+func TestARestoreOnlyWarnsOfADateThatAnEditWouldNotSkip(t *testing.T) {
+	for name, since := range map[string][]string{
+		"it was hourly": {"at 7h", "put a schedule=@hourly next=8h", "at 8h", "fire a fires=8h next=9h"},
+		"a try-out":     {"at 479m", "put a schedule=0_8_*_*_* next=8h", "at 8h", "fire a fires=8h next=32h"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := scripted(t, "put a schedule=0_15_*_*_* next=15h")
+			r := backUp(t, s)
+			onLatest(t, s, append(since, "work # ok")...)
+			r.at = 12 * time.Hour
+			_, plan := r.into("OLD", s)
+			wantLines(t, linesWith(plan, "has_run"), "run job a has_run")
+		})
+	}
 }
 
 func TestThePlanNamesAJobThatDiffersOnlyInItsRules(t *testing.T) {

@@ -2,6 +2,8 @@ package pause
 
 import (
 	"cmp"
+	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 	"time"
@@ -15,15 +17,27 @@ import (
 // SkipLength is how long the pause of `orrery job skip` lasts beyond the last skipped due time.
 const SkipLength = time.Second
 
+// maxNameBytes is the longest name of a pause.
+const maxNameBytes = 128
+
+// NameFor returns the usual name of the pause that a command such as "skip" writes for one job. A checksum replaces the
+// end of a name that is too long.
+func NameFor(verb, job string) string {
+	name := verb + "-" + job
+	if len(name) > maxNameBytes {
+		name = fmt.Sprintf("%s-%08x", strings.ToValidUTF8(name[:maxNameBytes-9], ""), crc32.ChecksumIEEE([]byte(job)))
+	}
+	return name
+}
+
 // IsWrittenFor reports whether p looks like a pause that an Orrery command has created for a single job. Such a pause
 // is named after the command's verb and the job: `orrery job skip backup` creates "skip-backup".
 func IsWrittenFor(p *Pause, verb string) bool {
 	if len(p.Jobs) != 1 || strings.ContainsAny(p.Jobs[0], "*?") || p.Schedule != "" || p.From.IsZero() {
 		return false
 	}
-	const maxName = 128 // a longer name is shortened
 	usual := verb + "-" + p.Jobs[0]
-	return IsNamed(p.Name, usual) || (len(usual) > maxName && strings.HasPrefix(p.Name, verb+"-"))
+	return IsNamed(p.Name, usual) || (len(usual) > maxNameBytes && strings.HasPrefix(p.Name, verb+"-"))
 }
 
 // IsSkip reports whether p has the name and form of a pause that `orrery job skip` creates. It is false once a user has

@@ -75,6 +75,8 @@ var changeWords = []struct {
 	{restore.Stop, "", restore.WasOpen, "was open in the snapshot, and may have run since"},
 	{restore.Continue, "", "", "is open now, and stays so"},
 	{restore.Skip, restore.KindExecution, restore.HasRun, "has ended since the snapshot, and keeps its outcome"},
+	{restore.Skip, KindPause, restore.HasRun,
+		"is new, and skips a due time whose date has run under another schedule: orrery resume lets it run"},
 	{restore.Skip, "", restore.HasRun, "has run since the snapshot"},
 	{restore.Skip, "", restore.Cancelled, "was cancelled or skipped since the snapshot"},
 	{restore.Unreadable, restore.KindBooking, "", "has a value that was encrypted with another encrypt key: cancel it, and book it again"},

@@ -123,3 +123,48 @@ func TestAnEditDoesNotRepeatADate(t *testing.T) {
 		})
 	}
 }
+
+// The job is due at 00:06 UTC on Saturday. In the zone Etc/GMT+2, that time comes again at 02:06 UTC.
+func TestAnotherZoneDoesNotRepeatADate(t *testing.T) {
+	const westwards = `PUT cluster/config {"zone":"Etc/GMT+2"}`
+	for name, c := range map[string]struct {
+		after    time.Duration
+		requests []string
+		runs     string // the days and hours, in UTC, at which it has run by 04:30 on Sunday
+		isPaused bool
+	}{
+		"the time is ahead":   {time.Hour, []string{westwards}, "01T00 02T02", true},
+		"the time has passed": {3 * time.Hour, []string{westwards}, "01T00 02T02", false},
+		"it has not run":      {time.Minute, []string{westwards}, "01T02 02T02", false},
+		"resumed":             {time.Hour, []string{westwards, "POST pauses/skip-a/end"}, "01T00 01T02 02T02", true},
+		"twice":               {time.Hour, []string{westwards, `PUT cluster/config {"zone":"Etc/GMT+4"}`}, "01T00 02T04", true},
+		"there and back":      {time.Hour, []string{westwards, `PUT cluster/config {"zone":"UTC"}`}, "01T00 02T00", true},
+		"tomorrow is skipped": {time.Hour, []string{"POST jobs/a/skip", westwards}, "01T00", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				ask, end := inVirtualTime(t), time.Now().Add(28*time.Hour+30*time.Minute)
+				ask("POST jobs:apply [" + due("a", "6 0 * * *") + "]")
+				time.Sleep(c.after)
+				for _, request := range c.requests {
+					ask(request)
+					time.Sleep(time.Second)
+				}
+				if pauses := ask("GET pauses").body; strings.Contains(pauses, "skip-a") != c.isPaused {
+					t.Errorf("the pauses are %s", pauses)
+				}
+				time.Sleep(time.Until(end))
+				var runs []string
+				for _, x := range as[[]api.Execution](ask("GET jobs/a/executions")) {
+					if x.Started() {
+						runs = append(runs, x.Due.UTC().Format("02T15"))
+					}
+				}
+				slices.Sort(runs)
+				if got := strings.Join(runs, " "); got != c.runs {
+					t.Errorf("it has run at %s, want %s", got, c.runs)
+				}
+			})
+		})
+	}
+}

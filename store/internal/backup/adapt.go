@@ -61,7 +61,7 @@ func Adapt(s *txn.State, as Raised) Restoration {
 		supersedeRuns(tx, lastBackupID)
 		reportRenamedJobs(tx, r.witnesses, r.report)
 		reportReenabledJobs(tx, r.witnesses, r.report)
-		reportRepeatedDates(tx, r.witnesses, r.report)
+		skipRepeatedDates(tx, r.witnesses, r.report)
 		reportLostRuns(r.witnesses, r.report)
 		reportLostCalls(tx, r.witnesses, r.report)
 		tx.Meta.Archive = as.Work.archive.Replace(tx.KV, archiveState, facts.RestoreGap)

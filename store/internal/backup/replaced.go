@@ -70,6 +70,7 @@ type replacedJob struct {
 	doubtUntil int64            // files and messages from before this time may have run before an earlier restore
 	bookings   []load.Record    // the job's encoded bookings; Key is the booking's key, not the storage key
 	undone     *undoneWork      // nil if the state does not track the job's undone work yet
+	definition string           // the encoded current definition; empty for a deleted job
 	timing     *defs.Definition // the current definition if the restore needs the job's schedule, otherwise nil
 }
 
@@ -233,6 +234,7 @@ func (w *Work) readJobs(s *txn.State, t *kv.Tx, unstarted map[uint64][]int64) {
 			w.noteDeleted(j)
 			return true
 		}
+		job.definition, _ = t.Get(records.Definitions.Key(j.Uid, j.Version))
 		job.timing = definitionIfNeeded(s, t, j)
 		for _, former := range j.FormerNames {
 			if _, taken := load.UID(t, former.Name); !taken {

@@ -1,10 +1,12 @@
 package leader
 
 import (
+	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -21,6 +23,10 @@ type NextDue struct {
 	Head             time.Time // the first undecided due time; zero if there is none
 	Last             time.Time // the latest due time that was fired or skipped; zero if there is none
 	Moved            bool      // Head was moved since Last was decided
+
+	// LastDate is the date of the latest due time that has run or is about to run. Only [NextDues] sets it, and only
+	// for a job in the cluster's time zone whose history has that run. Otherwise it is 0.
+	LastDate orrery.Date
 
 	// State is the input for [defs.Catalog.Timeline]. It is nil if the cluster has never had a named definition, such
 	// as a calendar or a pause, unless Last is in the future.
@@ -52,7 +58,11 @@ func NextDues(s *txn.State, after orrery.UID, limit int) (found []NextDue, last 
 			records.Decode(value, j)
 			if facts.NextDue(j) != 0 || j.PausedBy != "" ||
 				(facts.IsEnabled(j) && (j.LastDecidedNs > s.Meta.LastAtNs || lacksHead(s, t, j))) {
-				found = append(found, nextDue(s, t, j))
+				d := nextDue(s, t, j)
+				if d.Job.Timezone == "" && len(j.Fired) > 0 && len(j.Early) == 0 {
+					d.LastDate = lastDateRun(t, j.Uid)
+				}
+				found = append(found, d)
 			}
 			examined, last = examined+1, orrery.UID(j.Uid)
 			return examined < limit
@@ -62,6 +72,19 @@ func NextDues(s *txn.State, after orrery.UID, limit int) (found []NextDue, last 
 		last = 0
 	}
 	return found, last
+}
+
+// lastDateRun returns the date of a job's latest execution for a due time that is open or has started, or 0.
+func lastDateRun(t *kv.Tx, uid uint64) orrery.Date {
+	ids := append(load.OpenIDs(t, uid), load.RecentClosedIDs(t, uid)...)
+	slices.Sort(ids)
+	for _, id := range slices.Backward(ids) {
+		x := load.Execution(t, id)
+		if work.IsForDueTime(x) && (x.Outcome == uint32(orrery.OutcomeNone) || work.HasStarted(x)) {
+			return orrery.Date(x.Date)
+		}
+	}
+	return 0
 }
 
 // lacksHead reports whether the schedule of a job without a head still has a due time in the future. This happens if a

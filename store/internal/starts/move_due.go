@@ -46,6 +46,7 @@ func moveDue(tx *txn.Tx, command *orrerypb.MoveDue) *orrerypb.Answer {
 				answer.Changed = true
 			}
 		}
+		moved = skipRepeat(tx, j, moved)
 		if !prepareMove(tx, j, moved) {
 			continue
 		}
@@ -73,6 +74,20 @@ func moveDue(tx *txn.Tx, command *orrerypb.MoveDue) *orrerypb.Answer {
 		answer.Changed = true
 	}
 	return answer
+}
+
+// skipRepeat handles an item whose Skip names no pause. The leader has then moved the head beyond the due times in Skip,
+// because they repeat a date. If a pause can skip them instead, so that users see the skip and can end it, skipRepeat
+// writes the pause, and returns an item that moves the head to the first of them. Otherwise it returns moved.
+func skipRepeat(tx *txn.Tx, j *txn.Job, moved *orrerypb.MovedDue) *orrerypb.MovedDue {
+	skip := moved.Skip
+	if skip == nil || skip.Pause != "" || !tx.Has(feature.MovedSkips) || skip.FromNs <= max(tx.At, j.LastDecidedNs) {
+		return moved
+	}
+	if catalog.SkipRepeat(tx, j, skip) == "" {
+		return moved
+	}
+	return &orrerypb.MovedDue{Uid: moved.Uid, Version: moved.Version, DueNs: moved.DueNs, NextNs: skip.FromNs}
 }
 
 // prepareMove reports whether the item moved should be applied to j. If the new head is a future due time that was

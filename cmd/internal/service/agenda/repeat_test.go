@@ -7,6 +7,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 func TestWhichDueTimeRepeatsTheLast(t *testing.T) {
@@ -44,7 +45,7 @@ func TestWhichDueTimeRepeatsTheLast(t *testing.T) {
 		"other chosen dates":   {`"0 8 * * *","days":{"only":["04-28"]}`, `"0 8 * * *","days":{"only":["04-30"]}`, ""},
 	} {
 		got := ""
-		if due := Repeat(spec(c.before), spec(c.after), last, last.Add(4*time.Hour)); !due.IsZero() {
+		if due := schedule.Repeat(spec(c.before), spec(c.after), last, last.Add(4*time.Hour)); !due.IsZero() {
 			got = due.Format("02 15:04")
 		}
 		if got != c.want {

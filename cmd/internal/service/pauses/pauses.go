@@ -4,10 +4,7 @@ package pauses
 
 import (
 	"cmp"
-	"fmt"
-	"hash/crc32"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -158,7 +155,7 @@ func SkipName(c *gateway.Client, k gateway.Catalog, job, scope string) string {
 	if p := earlierPause(c, k, "skip", job, scope); p != nil {
 		return p.Name
 	}
-	usual := pauseName("skip", job)
+	usual := pause.NameFor("skip", job)
 	name, _ := freeName(c, k, usual, scope) // the write reports the error
 	return cmp.Or(name, usual)
 }
@@ -206,7 +203,7 @@ func skipDueTimes(
 		}
 		p.Name = stored.Name
 	} else {
-		p.Name, err = freeName(c, k, pauseName(verb, job.Name), job.Scope())
+		p.Name, err = freeName(c, k, pause.NameFor(verb, job.Name), job.Scope())
 		if err != nil {
 			return none, err
 		}
@@ -227,7 +224,7 @@ func earlierPause(c *gateway.Client, k gateway.Catalog, verb, job, scope string)
 	for _, p := range k.ShownPauses() {
 		own := !k.Scoped || (p.CoversJob(job, scope) && c.Caller().Rights.May(orrery.RoleWrite, p.Scope))
 		if own && slices.Equal(p.Jobs, []string{job}) && p.Schedule == "" &&
-			pause.IsNamed(p.Name, pauseName(verb, job)) {
+			pause.IsNamed(p.Name, pause.NameFor(verb, job)) {
 			return p
 		}
 	}
@@ -243,14 +240,4 @@ func freeName(c *gateway.Client, k gateway.Catalog, usual, scope string) (string
 	}
 	all, err := c.AsMember().LatestCatalog()
 	return pause.FreeName(usual, func(name string) bool { return all.Record(api.KindPause, name) != nil }), err
-}
-
-// pauseName returns the usual name of a pause of one job. A checksum replaces the end of a name that is too long.
-func pauseName(verb, job string) string {
-	const maxName = 128
-	name := verb + "-" + job
-	if len(name) > maxName {
-		name = fmt.Sprintf("%s-%08x", strings.ToValidUTF8(name[:maxName-9], ""), crc32.ChecksumIEEE([]byte(job)))
-	}
-	return name
 }

@@ -24,10 +24,6 @@ import (
 // edits, and ends with `orrery resume`.
 
 const (
-	// tryOutWithin is how soon after an edit a due time counts as a try-out: people move a job to one of the next
-	// minutes to watch it run. A try-out is not skipped, and does not take the place of the regular run.
-	tryOutWithin = 5 * time.Minute
-
 	// maxRepeatsSkipped limits the skips of one request, because each takes one of the cluster's pauses for a week.
 	maxRepeatsSkipped = 100
 
@@ -103,7 +99,7 @@ func (r *repeats) examine(stored *orrerypb.JobView, edited orrery.Job, cfg orrer
 	var due time.Time
 	last := wire.Time(stored.GetState().GetLastDecidedNs())
 	if !last.IsZero() && !last.After(r.now) && r.isSettled(stored, last, before.DateOf(last)) {
-		due = agenda.Repeat(former.ScheduleSpec(r.catalog.Config, created), spec, last, r.now)
+		due = schedule.Repeat(former.ScheduleSpec(r.catalog.Config, created), spec, last, r.now)
 	}
 	if due.IsZero() {
 		due, last = r.repeatOfManualRun(stored, before, after)
@@ -119,7 +115,8 @@ func (r *repeats) examine(stored *orrerypb.JobView, edited orrery.Job, cfg orrer
 		}
 		joinsSkip = !after.Next(due).Before(from) // a job's skips are one period, which must gain no other due time
 	}
-	isTryOut := former.Schedule != edited.Schedule && (due.Sub(r.now) <= tryOutWithin || wasTryOut(stored, last))
+	isTryOut := former.Schedule != edited.Schedule &&
+		(due.Sub(r.now) <= schedule.TryOutWithin || wasTryOut(stored, last))
 	fate := "and is not skipped; if it must not run, use orrery job skip " + edited.Name + " after this change"
 	if isTryOut {
 		fate = "which is accepted while you try a job out, " + fate
@@ -161,7 +158,7 @@ func wasTryOut(job *orrerypb.JobView, due time.Time) bool {
 	for i, v := range versions {
 		isNew := i == len(versions)-1 || v.GetJob().GetSchedule() != versions[i+1].GetJob().GetSchedule()
 		if ahead := due.Sub(wire.Time(v.GetUpdatedNs())); isNew && ahead >= 0 {
-			return ahead <= tryOutWithin
+			return ahead <= schedule.TryOutWithin
 		}
 	}
 	return false

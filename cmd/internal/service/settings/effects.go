@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -192,6 +193,9 @@ func (s change) firstMove(job orrery.Job, created time.Time) (move, date string)
 			date = fmt.Sprintf("it loses its execution for %s", before.DateOf(was))
 		case hour == 0 && after.DateOf(is) < before.DateOf(was):
 			date = fmt.Sprintf("it may run twice for %s", after.DateOf(is))
+			if schedule.OnlyDueAhead(after, after.DateOf(is), from).Equal(is) {
+				date = fmt.Sprintf("that time is skipped if the job has run for %s", after.DateOf(is))
+			}
 		}
 		return fmt.Sprintf("%s: at %s instead of %s", job.Name, s.formatTime(is), s.formatTime(was)), date
 	}
