@@ -38,3 +38,15 @@ func TestARestoreKeepsEarlyRuns(t *testing.T) {
 		t.Errorf("the restored job is %v", j)
 	}
 }
+
+func TestTheEarlyRunsOfADisabledJobAreListed(t *testing.T) {
+	s := scripted(t, "put a schedule=@hourly next=1h", "at 1h", "fire a fires=1h next=2h")
+	onLatest(t, s, "work # ok", "disable a", "set-clock by=-30m", "at 30m")
+	if found, _ := s.state.NextDues(0, 10); len(found) != 1 {
+		t.Fatalf("the leader is given %v", found)
+	}
+	onLatest(t, s, "move a next=2h")
+	if _, j := s.state.InForce("a"); !RanEarly(j, ns(time.Hour)) || !j.Disabled || j.NextNs != 0 {
+		t.Errorf("the job is %v", j)
+	}
+}

@@ -217,7 +217,7 @@ const (
 	Positions       // a row of the outbox keeps which of its receivers are done with it, and a deleted job's last webhook
 	HeadsWanted     // a request to recompute all next due times is recorded, and restarts a recomputation
 	LateOnce        // a job remembers the promise that it has reported as late
-	StaleStamps     // a command that was stamped before a step forward of the time is computed again
+	StaleStamps     // a command from before a step forward of the time is computed again; steps keep early runs exact
 	NamedWaits      // the report that an execution has no member names the wait that it is about
 	CalendarSpans   // the edit of a calendar ends a span of fired due times
 	KeptPromises    // a job that is enabled again before its finish_by keeps the promise that it had

@@ -56,8 +56,8 @@ func NextDues(s *txn.State, after orrery.UID, limit int) (found []NextDue, last 
 		t.Scan(records.Jobs.Prefix, records.Jobs.Key(uint64(after)+1), func(key, value string) bool {
 			j := new(orrerypb.JobState)
 			records.Decode(value, j)
-			if facts.NextDue(j) != 0 || j.PausedBy != "" ||
-				(facts.IsEnabled(j) && (j.LastDecidedNs > s.Meta.LastAtNs || lacksHead(s, t, j))) {
+			isAhead := j.LastDecidedNs > s.Meta.LastAtNs && !j.Deleted && !j.Over
+			if facts.NextDue(j) != 0 || j.PausedBy != "" || isAhead || (facts.IsEnabled(j) && lacksHead(s, t, j)) {
 				d := nextDue(s, t, j)
 				if d.Job.Timezone == "" && len(j.Fired) > 0 && len(j.Early) == 0 {
 					d.LastDate = lastDateRun(t, j.Uid)

@@ -37,7 +37,10 @@ func moveDue(tx *txn.Tx, command *orrerypb.MoveDue) *orrerypb.Answer {
 	answer.Changed = catalog.AdvanceWalk(tx, command)
 	for _, moved := range command.Jobs {
 		j := tx.Job(moved.Uid)
-		if j == nil || !facts.IsEnabled(j.JobState) || j.Version != moved.Version || j.NextNs != moved.DueNs {
+		if j == nil || j.Deleted || j.Over || j.Version != moved.Version || j.NextNs != moved.DueNs {
+			continue
+		}
+		if j.Disabled && !tx.Has(feature.StaleStamps) {
 			continue
 		}
 		// If the job is decided into the future and no early ping explains that, the cluster's time has stepped back.
@@ -45,6 +48,9 @@ func moveDue(tx *txn.Tx, command *orrerypb.MoveDue) *orrerypb.Answer {
 			if dues.RecordEarlyRuns(tx, j) {
 				answer.Changed = true
 			}
+		}
+		if j.Disabled {
+			continue // it has no head to move
 		}
 		moved = skipRepeat(tx, j, moved)
 		if !prepareMove(tx, j, moved) {
