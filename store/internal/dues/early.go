@@ -98,9 +98,25 @@ func DismissEarly(tx *txn.Tx, now int64) {
 	for _, uid := range tx.State.JobIndex.RanEarly.Keys() {
 		if j := tx.Job(uid); j != nil {
 			if last := fired.Spans(j.Early).Last(); tx.At < last && last <= now {
+				unmarkWaiting(tx, j)
 				j.Early = nil
 				tx.SaveJob(j)
 			}
+		}
+	}
+}
+
+// unmarkWaiting clears Early in the open executions of a job that is about to forget its early runs. Otherwise [Unfire]
+// would take such an execution for one whose rerun was requested, and its due time would stay fired after a skip.
+func unmarkWaiting(tx *txn.Tx, j *txn.Job) {
+	if !tx.Has(feature.StaleStamps) {
+		return
+	}
+	for _, id := range load.OpenIDs(tx.KV, j.Uid) {
+		if x := tx.Execution(id); x.Early && !work.HasStarted(x.ExecutionRecord) && mayUnfireEarly(tx, j, x) {
+			x.Early = false
+			x.Overtaken = true // earlier due times may have been decided after it
+			tx.SaveExecution(x)
 		}
 	}
 }
