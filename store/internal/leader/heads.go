@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/fired"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -29,7 +30,7 @@ type NextDue struct {
 	LastDate orrery.Date
 
 	// State is the input for [defs.Catalog.Timeline]. It is nil if the cluster has never had a named definition, such
-	// as a calendar or a pause, unless Last is in the future.
+	// as a calendar or a pause, unless Last is in the future, or a due time after Last has fired.
 	State *orrerypb.JobState
 }
 
@@ -40,7 +41,7 @@ func nextDue(s *txn.State, t *kv.Tx, j *orrerypb.JobState) NextDue {
 		Last:       wire.Time(j.LastDecidedNs),
 		Moved:      j.MovedNs == j.NextNs,
 	}
-	if s.Catalog != nil || j.LastDecidedNs > s.Meta.LastAtNs {
+	if s.Catalog != nil || j.LastDecidedNs > s.Meta.LastAtNs || fired.Spans(j.Fired).Last() > j.LastDecidedNs {
 		d.State = j
 	}
 	return d
