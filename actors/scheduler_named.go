@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -126,11 +127,20 @@ func endOf(window orrery.PauseWindow) int64 {
 	return wire.Nanos(window.Until)
 }
 
-// decideIn is [orrery.Pauses.Decide], with its knobs.
+// decideIn is [pause.DecideUnfired], with its knobs.
 func (s *Scheduler) decideIn(
-	pauses orrery.Pauses, schedule *orrery.Schedule, policy orrery.MisfirePolicy, head, now time.Time,
+	job *orrerypb.JobState, pauses orrery.Pauses, schedule *orrery.Schedule, policy orrery.MisfirePolicy,
+	head, now time.Time,
 ) (orrery.Decision, orrery.PauseWindow) {
-	decision, held := pauses.Decide(schedule, policy, head, now)
+	passedFired := false
+	decision, held := pause.DecideUnfired(pauses, schedule, policy, head, now, func(due time.Time) bool {
+		hasFired := store.HasFired(job, wire.Nanos(due))
+		passedFired = passedFired || hasFired
+		return hasFired
+	})
+	if passedFired {
+		s.env.Emit(probeCatchUpUnfired)
+	}
 	if window, owed := pauses.At(head); owed && held.Pause == "" {
 		s.env.Emit(ProbeOwedAfterPause)
 		switch {

@@ -135,9 +135,6 @@ func (s *Scheduler) firstUnfired(job store.NextDue, now time.Time) time.Time {
 	return next
 }
 
-// maxFiredInARow is over how many fired due times a catch-up looks back: an hour of a job that is due each second.
-const maxFiredInARow = 3600
-
 // decideUnfired is [Scheduler.decideIn], but spends no catch-up on the due times that have run while the time was ahead.
 // If the latest missed ones have, the decision ends before them, and the next one passes over them.
 func (s *Scheduler) decideUnfired(
@@ -145,7 +142,7 @@ func (s *Scheduler) decideUnfired(
 ) (orrery.Decision, orrery.PauseWindow) {
 	decide := func(times *orrery.Schedule) (orrery.Decision, orrery.PauseWindow) {
 		for raised := policy; ; { // with misfire: all, each one that has run is replaced by an earlier one
-			decision, window := s.decideIn(pauses, times, raised, head, now)
+			decision, window := s.decideIn(job, pauses, times, raised, head, now)
 			enough := policy.Max + countFired(job, decision)
 			if enough <= raised.Max {
 				return decision, window
@@ -165,7 +162,7 @@ func (s *Scheduler) decideUnfired(
 	}
 	hasFired := func(due time.Time) bool { return !due.Before(head) && store.HasFired(job, wire.Nanos(due)) }
 	unfired := latest
-	for n := 0; n < maxFiredInARow && hasFired(unfired); n++ {
+	for n := 0; n < pause.MaxFiredPassed && hasFired(unfired); n++ {
 		unfired = times.Prev(unfired.Add(-1))
 	}
 	if unfired.Equal(latest) || unfired.Before(head) {

@@ -93,6 +93,14 @@ func (ps Pauses) Unpaused(due []schedule.DueMinute) []schedule.DueMinute {
 func (ps Pauses) Decide(
 	s *schedule.Schedule, p schedule.MisfirePolicy, head, now time.Time,
 ) (d schedule.Decision, held Window) {
+	return DecideUnfired(ps, s, p, head, now, func(time.Time) bool { return false })
+}
+
+// DecideUnfired is [Pauses.Decide] for a job that has already fired some of the due times after head, because the time
+// was ahead. Those that come after the Decision do not use up the catch-ups of the policy.
+func DecideUnfired(
+	ps Pauses, s *schedule.Schedule, p schedule.MisfirePolicy, head, now time.Time, hasFired func(due time.Time) bool,
+) (d schedule.Decision, held Window) {
 	if len(ps) == 0 || head.IsZero() || now.Before(head) {
 		return schedule.Decide(s, p, head, now), Window{}
 	}
@@ -101,7 +109,7 @@ func (ps Pauses) Decide(
 	}
 	st, superseded := ps.stretchFrom(s, p, head, now)
 	policy := st.policy(p)
-	policy.Max = ps.catchUpsLeft(s, p, st, now)
+	policy.Max = ps.catchUpsLeft(s, p, st, now, hasFired)
 	if superseded || policy.Max == 0 {
 		policy.Policy = schedule.MisfireSkip
 	}
@@ -201,12 +209,18 @@ func (st stretch) policy(p schedule.MisfirePolicy) schedule.MisfirePolicy {
 	return p
 }
 
+// MaxFiredPassed bounds how many fired due times a search for catch-ups passes over: an hour of a job that is due each
+// second.
+const MaxFiredPassed = 3600
+
 // catchUpsLeft returns how many due times of a stretch may be caught up. Later ones that are missed under the same
-// policy come first.
-func (ps Pauses) catchUpsLeft(s *schedule.Schedule, p schedule.MisfirePolicy, st stretch, now time.Time) int {
+// policy come first, unless they have fired.
+func (ps Pauses) catchUpsLeft(
+	s *schedule.Schedule, p schedule.MisfirePolicy, st stretch, now time.Time, hasFired func(due time.Time) bool,
+) int {
 	policy := st.policy(p)
-	left := policy.Waiting()
-	for range schedule.MaxFires + left {
+	left, passed := policy.Waiting(), 0
+	for n := 0; n < schedule.MaxFires+policy.Waiting()+passed; n++ {
 		due := st.next(s)
 		if left == 0 || due.IsZero() || due.After(now) {
 			break
@@ -217,7 +231,11 @@ func (ps Pauses) catchUpsLeft(s *schedule.Schedule, p schedule.MisfirePolicy, st
 			continue
 		}
 		for left > 0 && !due.IsZero() && endsAfter(st.until, due) && now.Sub(due) >= then.After {
-			left--
+			if passed < MaxFiredPassed && hasFired(due) {
+				passed++
+			} else {
+				left--
+			}
 			due = s.Next(due)
 		}
 	}
