@@ -2,14 +2,17 @@ package executor_test
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
@@ -91,5 +94,37 @@ func TestTheAgentKillsStraysOfASilentSupervisor_long(t *testing.T) {
 	_ = syscall.Kill(supervisorPID(m.dir), syscall.SIGCONT)
 	if r := m.wait(1); r.Reason != orrery.ReasonUser || !runs(spared) {
 		t.Errorf("%q; the daemon of the other attempt runs: %t", r.Output, runs(spared))
+	}
+}
+
+// A retry must not run beside a daemon of the failed attempt, unless the job asks for that.
+func TestAFailureKillsStraysWithoutCgroups(t *testing.T) {
+	t.Parallel()
+	m := newMember(t)
+	withoutCgroups(t, m)
+	other := m.startStray(1, "true")
+	m.wait(1)
+	for i, c := range []struct {
+		rest    string
+		options map[string]string
+		stays   bool
+	}{
+		{rest: "exit 1"},
+		{rest: "kill -KILL $$"},
+		{rest: `mkdir "$ORRERY_RESULTS"`},
+		{rest: "exit 1", options: map[string]string{"success_codes": "3"}},
+		{rest: "exit 3", options: map[string]string{"success_codes": "3"}, stays: true},
+		{rest: "exit 1", options: map[string]string{"keep_children": "true"}, stays: true},
+	} {
+		fence := orrery.Fence(i + 2)
+		pid := m.startStray(uint64(fence), c.rest, func(p *actors.StartProcess) { maps.Copy(p.Run.ExecutorConfig, c.options) })
+		output := string(m.wait(fence).Output)
+		if runs(pid) != c.stays || strings.Contains(output, spool.StillRunning) != c.stays ||
+			!strings.Contains(output, fmt.Sprintf("(pid %d)", pid)) {
+			t.Errorf("%+v: the daemon runs: %t, after %q", c, runs(pid), output)
+		}
+	}
+	if !runs(other) {
+		t.Error("the daemon of another attempt was killed")
 	}
 }

@@ -13,6 +13,8 @@ import (
 // would not do. Daemons clear or overwrite their environment, that of another user cannot be read, and programs such
 // as `at` copy it to processes that are no descendants.
 
+func (linux) Markable() []int { return processIDs() }
+
 func (linux) MarkChildren(m Mark) (unmark func()) {
 	var usual unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_LOCKS, &usual); err != nil || m == 0 {

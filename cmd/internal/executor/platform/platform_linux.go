@@ -52,21 +52,27 @@ func (linux) DropCapabilities() {
 func (linux) HasCgroups() bool { return true }
 
 func (linux) Each(_ Runner, f func(Process)) {
-	proc, err := os.Open("/proc")
-	if err != nil {
-		return
-	}
-	defer proc.Close()
-	names, _ := proc.Readdirnames(-1)
-	for _, name := range names {
-		pid, err := strconv.Atoi(name)
-		if err != nil {
-			continue
-		}
+	for _, pid := range processIDs() {
 		if p, runs := readProcess(pid); runs {
 			f(p)
 		}
 	}
+}
+
+// processIDs returns the ids of all visible processes.
+func processIDs() (pids []int) {
+	proc, err := os.Open("/proc")
+	if err != nil {
+		return nil
+	}
+	defer proc.Close()
+	names, _ := proc.Readdirnames(-1)
+	for _, name := range names {
+		if pid, err := strconv.Atoi(name); err == nil {
+			pids = append(pids, pid)
+		}
+	}
+	return pids
 }
 
 // readProcess describes a process, unless it has ended.

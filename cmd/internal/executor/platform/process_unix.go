@@ -34,6 +34,8 @@ type System interface {
 	HasCgroups() bool
 	// Each calls f for every visible process.
 	Each(run Runner, f func(Process))
+	// Markable returns the ids of all processes that may have a mark. Unlike Each, it reads nothing about them.
+	Markable() []int
 	// MarkChildren gives a mark to this process until unmark is called, so that the children that it starts meanwhile
 	// inherit the mark. Calls must not overlap.
 	MarkChildren(m Mark) (unmark func())
@@ -80,6 +82,7 @@ func (Portable) DropCapabilities()                       {}
 func (Portable) HasCgroups() bool                        { return false }
 func (Portable) NextEnded() (pid, pgid int)              { return anyChild, 0 }
 func (Portable) InheritedMemory() int64                  { return 0 }
+func (Portable) Markable() []int                         { return nil }
 func (Portable) MarkChildren(Mark) (unmark func())       { return func() {} }
 func (Portable) MarkOf(int) Mark                         { return 0 }
 func (Portable) Adopted(Mark) []Process                  { return nil }

@@ -7,7 +7,7 @@
 // supervisor kills them or waits for them.
 //
 // Without a cgroup, Linux finds the processes that have left their process group by their [platform.Mark]. They are
-// killed if the attempt is killed. If the command ends by itself, they stay and are listed, because jobs that start a
+// killed if the attempt is killed or fails. After a success, they stay and are listed, because jobs that start a
 // daemon rely on that. Other systems cannot find such processes.
 package shell
 
@@ -227,7 +227,7 @@ func (j *job) Kill() {
 }
 
 // killMarked kills all descendants of a job that was told to stop, unless its cgroup can do that. It returns those that
-// remain. The descendants of a command that had already ended by itself are spared.
+// remain. The descendants of a command that had already ended by itself are left to [job.killStrays].
 func (j *job) killMarked() (left []platform.Process) {
 	if j.mark == 0 || !j.group.signalled.Load() {
 		return nil
@@ -235,7 +235,7 @@ func (j *job) killMarked() (left []platform.Process) {
 	if cgroupKilled := j.cgroup.kill(); cgroupKilled {
 		return nil
 	}
-	return j.reaper.kill(platform.Victims{Supervisor: unix.Getpgrp(), Marks: []platform.Mark{j.mark}})
+	return j.killByMark()
 }
 
 func (sh *Executor) run(
@@ -313,7 +313,6 @@ func (sh *Executor) run(
 		close(done)
 		releaseFolder()
 		pipes.drain(drained, sh.reaper, len(left.alive) > 0)
-		left.report(out)
 		e.Cost = j.cost(left)
 		j.remove(left)
 		lost := c.resultsGuard.check(out) // before the removals free any space
@@ -323,6 +322,10 @@ func (sh *Executor) run(
 		if lost != nil {
 			e.Results, e.BadResults = nil, lost
 		}
+		if !e.Succeeded() || e.BadResults != nil {
+			left = j.killStrays(left)
+		}
+		left.report(out)
 		ended(e)
 	}()
 	return j, nil
@@ -453,12 +456,7 @@ func (j *job) strays(known []platform.Process) []platform.Process {
 	if j.mark == 0 {
 		return nil
 	}
-	return slices.DeleteFunc(
-		j.reaper.system.Adopted(j.mark),
-		func(m platform.Process) bool {
-			return slices.ContainsFunc(known, func(k platform.Process) bool { return k.PID == m.PID })
-		},
-	)
+	return slices.DeleteFunc(j.reaper.system.Adopted(j.mark), func(p platform.Process) bool { return hasProcess(known, p) })
 }
 
 // report lists the remaining processes in the output.
