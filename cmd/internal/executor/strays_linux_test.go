@@ -128,3 +128,54 @@ func TestAFailureKillsStraysWithoutCgroups(t *testing.T) {
 		t.Error("the daemon of another attempt was killed")
 	}
 }
+
+// A daemon gets one TERM, and may clean up after the command has ended. The programs that clean up get no TERM.
+func TestStraysGetTermAndGrace(t *testing.T) {
+	t.Parallel()
+	for name, cgroups := range map[string]bool{"cgroups": true, "no cgroups": false} {
+		t.Run(name, func(t *testing.T) {
+			m := newMember(t)
+			other := m.startStray(1, "sleep 1000")
+			m.waitStarted(1)
+			if cgroups {
+				needCgroups(t, m)
+			} else {
+				withoutCgroups(t, m)
+			}
+			dir := t.TempDir()
+			writeProgram(t, filepath.Join(dir, "daemon"), strings.NewReader(`#!/bin/sh
+				exec 2>/dev/null
+				trap 'echo term' TERM
+				sleep 1000 &
+				until [ "$(cat /proc/$!/comm)" = sleep ]; do sleep 0.01; done
+				echo $$ >pid
+				wait
+				while [ -e /proc/$1 ]; do sleep 0.01; done
+				(sleep 0.2 && echo daemon is clean) &`))
+			p := shellOf(2, map[string]string{"cwd": dir, "command": `
+				trap 'setsid sleep 0.2 && echo command is clean; exit' TERM; setsid -f ./daemon $$; sleep 1000 & wait`})
+			p.Grace = time.Hour // the attempt ends with its last process
+			m.Start(p)
+			daemon, _ := os.FindProcess(readPID(t, filepath.Join(dir, "pid")))
+			t.Cleanup(func() { _ = daemon.Kill() })
+			m.End(2, orrery.ReasonUser)
+			output := string(m.wait(2).Output)
+			for _, line := range []string{"term\n", "command is clean\n", "daemon is clean\n"} {
+				if strings.Count(output, line) != 1 {
+					t.Errorf("got %q, want %q once", output, line)
+				}
+			}
+			if !runs(other) {
+				t.Error("the daemon of another attempt has ended")
+			}
+
+			stubborn := m.startStray(3, "sleep 1000", func(p *actors.StartProcess) {
+				p.Run.ExecutorConfig["command"] = "trap '' TERM; " + strings.Replace(
+					p.Run.ExecutorConfig["command"], "until", "trap - TERM; until", 1)
+			})
+			m.End(3, orrery.ReasonUser)
+			m.wait(3)
+			waitGone(t, stubborn)
+		})
+	}
+}

@@ -205,7 +205,11 @@ type job struct {
 // Term sends TERM to all processes of the job. If the first one has already ended, it does
 // nothing.
 func (j *job) Term() bool {
+	pids := j.possibleStrays() // before any TERM, so that the programs that a handler starts get none
 	alive, _ := j.reaper.signal(j.group, unix.SIGTERM)
+	if alive {
+		go j.termStrays(pids) // it may read all of /proc, and Term must not block
+	}
 	return alive
 }
 
@@ -411,6 +415,9 @@ func (j *job) cleanUp() (r leftovers) {
 		if !j.group.signalled.Load() && time.Now().After(deadline) {
 			break
 		}
+	}
+	for j.group.signalled.Load() && !j.killed.Load() && j.hasStrays() { // Kill ends the grace
+		time.Sleep(pollInterval)
 	}
 	nothingLeft := false
 	if !j.reaper.hasOthers(j.group) {

@@ -3,6 +3,7 @@
 package shell
 
 import (
+	"os"
 	"slices"
 
 	"golang.org/x/sys/unix"
@@ -34,6 +35,28 @@ func (j *job) owns(pid int) bool {
 		return slices.Contains(j.cgroup.processes(), pid)
 	}
 	return j.reaper.system.MarkOf(pid) == j.mark
+}
+
+// termStrays sends TERM to those results of [job.possibleStrays] that belong to the job.
+func (j *job) termStrays(pids []int) {
+	for _, pid := range pids {
+		p, err := os.FindProcess(pid) // before the check: p refers to the same process even if its id is reused
+		if err != nil {
+			continue
+		}
+		if j.owns(pid) {
+			_ = p.Signal(unix.SIGTERM) // it may have ended, or belong to another user
+		}
+		_ = p.Release()
+	}
+}
+
+// hasStrays reports whether the job has any strays.
+func (j *job) hasStrays() bool {
+	if j.cgroup == nil && len(j.strays(nil)) > 0 { // this is quick, but misses a process whose parent is just ending
+		return true
+	}
+	return slices.ContainsFunc(j.possibleStrays(), j.owns)
 }
 
 // killStrays kills the strays of an attempt that has failed by itself, so that they do not run beside a retry. Usually a
