@@ -28,6 +28,5 @@
 // The package assigns these fields of ExecutionRecord, in stored records or in copies:
 //
 //	Author ByIndex Chosen Date DueNs FirstCreatedNs Given Members OwnDate
-//	PartOfList Pause RequestId Rerun Revision RunId SeenBy SkippedToNs
-//	Total
+//	PartOfList Pause RequestId Rerun Revision RunId SeenBy SkippedToNs Total
 package starts
