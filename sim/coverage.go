@@ -55,6 +55,7 @@ const (
 	probeDateRead       = "read-date-undone"
 	probeBackfillUndone = "backfill-left-undone"
 	probeRepairYielded  = "repair-taken-over"
+	probeItemElsewhere  = "item-done-in-another-chain"
 	probeDueYielded     = "due-time-taken-over"
 	probeCatchUpYielded = "catch-up-taken-over"
 	probeManualSpared   = "manual-run-withdrawn"
@@ -127,6 +128,7 @@ var ownProbes = orrery.Probes{
 	{Name: probeBackfillUndone, Component: "cluster", Marks: "a cancelled run of a backfill stayed owed"},
 	{Name: probeTakenOver, Component: "cluster", Marks: "a manual run took over from an automatic retry"},
 	{Name: probeRepairYielded, Component: "cluster", Marks: "a manual run took over from a waiting repair"},
+	{Name: probeItemElsewhere, Component: "cluster", Marks: "a run left out an item that another chain had done"},
 	{Name: probeDueYielded, Component: "cluster", Marks: "a manual run replaced a due time that waited for a member"},
 	{Name: probeCatchUpYielded, Component: "cluster", Marks: "a manual run made up for a catch-up"},
 	{Name: probePartlyMadeUp, Component: "cluster", Marks: "a partly failed manual run made up for a catch-up"},
@@ -278,6 +280,9 @@ func (w *World) checkWorkProbes(x *orrerypb.ExecutionRecord) {
 
 // checkRepeatProbes is like checkWorkProbes, for work that runs again or is kept from that.
 func (w *World) checkRepeatProbes(x *orrerypb.ExecutionRecord) {
+	if slices.ContainsFunc(x.Others, func(row *orrerypb.ItemRow) bool { return row.Root != 0 }) {
+		w.probe(probeItemElsewhere)
+	}
 	for _, slot := range x.Slots {
 		switch {
 		case slot.TakenOverBy > x.Id:
