@@ -71,17 +71,19 @@ func (s *Scheduler) passRepeat(job store.NextDue, item *orrerypb.MovedDue, now t
 	if later(job.Last, s.catalog.LastEdit(job.Definition)).After(now) {
 		return // the head moves because the time has stepped back
 	}
-	repeat := schedule.OnlyDueAhead(times, job.LastDate, next.Add(-1))
-	isSkipped := item.Skip.GetFromNs() <= item.NextNs && wire.Nanos(repeat) < item.Skip.GetUntilNs()
+	// The new head may already be beyond the repeat: a zone that differs by its own DST looks like newer zone data.
+	repeat := schedule.OnlyDueAhead(times, job.LastDate, wire.Time(min(item.NextNs-1, wire.Nanos(now))))
+	from := min(item.NextNs, wire.Nanos(repeat))
+	isSkipped := item.Skip.GetFromNs() <= from && wire.Nanos(repeat) < item.Skip.GetUntilNs()
 	if repeat.IsZero() || isSkipped {
 		return
 	}
 	if item.Skip == nil {
 		item.Skip = &orrerypb.MovedSkip{
-			FromNs: item.NextNs, UntilNs: wire.Nanos(repeat.Add(pause.SkipLength)), Timezone: times.Zone().String(),
+			FromNs: from, UntilNs: wire.Nanos(repeat.Add(pause.SkipLength)), Timezone: times.Zone().String(),
 		}
 	}
-	item.NextNs = wire.Nanos(times.Next(repeat))
+	item.NextNs = max(item.NextNs, wire.Nanos(times.Next(repeat)))
 }
 
 // movedDue returns the next due time of a job by our zone data and clock. Schedules that we

@@ -133,13 +133,14 @@ func TestAnotherZoneDoesNotRepeatADate(t *testing.T) {
 		runs     string // the days and hours, in UTC, at which it has run by 04:30 on Sunday
 		isPaused bool
 	}{
-		"the time is ahead":   {time.Hour, []string{westwards}, "01T00 02T02", true},
-		"the time has passed": {3 * time.Hour, []string{westwards}, "01T00 02T02", false},
-		"it has not run":      {time.Minute, []string{westwards}, "01T02 02T02", false},
-		"resumed":             {time.Hour, []string{westwards, "POST pauses/skip-a/end"}, "01T00 01T02 02T02", true},
-		"twice":               {time.Hour, []string{westwards, `PUT cluster/config {"zone":"Etc/GMT+4"}`}, "01T00 02T04", true},
-		"there and back":      {time.Hour, []string{westwards, `PUT cluster/config {"zone":"UTC"}`}, "01T00 02T00", true},
-		"tomorrow is skipped": {time.Hour, []string{"POST jobs/a/skip", westwards}, "01T00", true},
+		"the time is ahead":     {time.Hour, []string{westwards}, "01T00 02T02", true},
+		"by the zone's own DST": {30 * time.Minute, []string{`PUT cluster/config {"zone":"Atlantic/Azores"}`}, "01T00 02T01", true},
+		"the time has passed":   {3 * time.Hour, []string{westwards}, "01T00 02T02", false},
+		"it has not run":        {time.Minute, []string{westwards}, "01T02 02T02", false},
+		"resumed":               {time.Hour, []string{westwards, "POST pauses/skip-a/end"}, "01T00 01T02 02T02", true},
+		"twice":                 {time.Hour, []string{westwards, `PUT cluster/config {"zone":"Etc/GMT+4"}`}, "01T00 02T04", true},
+		"there and back":        {time.Hour, []string{westwards, `PUT cluster/config {"zone":"UTC"}`}, "01T00 02T00", true},
+		"tomorrow is skipped":   {time.Hour, []string{"POST jobs/a/skip", westwards}, "01T00", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

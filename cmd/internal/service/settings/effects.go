@@ -190,7 +190,7 @@ func (s change) firstMove(job orrery.Job, created time.Time) (move, date string)
 		case was.IsZero():
 			return job.Name + ": at " + s.formatTime(is), "it may have run already"
 		case hour == 0 && after.DateOf(is) > before.DateOf(was):
-			date = fmt.Sprintf("it loses its execution for %s", before.DateOf(was))
+			date = fmt.Sprintf("it loses its execution for %s, unless that has run", before.DateOf(was))
 		case hour == 0 && after.DateOf(is) < before.DateOf(was):
 			date = fmt.Sprintf("it may run twice for %s", after.DateOf(is))
 			if schedule.OnlyDueAhead(after, after.DateOf(is), from).Equal(is) {

@@ -28,7 +28,7 @@ func TestAnotherZoneNamesTheJobsThatMove(t *testing.T) {
 	got := append(there.lines(), back.lines()...)
 	want := []string{
 		"this changes the due times of 2 jobs:",
-		"  soon: at 2027-01-03 02:55:00Z instead of 2027-01-02 03:55:00Z; it loses its execution for 2027-01-02",
+		"  soon: at 2027-01-03 02:55:00Z instead of 2027-01-02 03:55:00Z; it loses its execution for 2027-01-02, unless that has run",
 		"  night: at 2027-01-03 00:00:00Z instead of 2027-01-02 06:00:00Z",
 		"this changes the due times of 1 job:",
 		"  soon: at 2027-01-02 04:55:00 CET instead of 2027-01-03 03:55:00 CET; that time is skipped if the job has run for 2027-01-02",
