@@ -46,6 +46,7 @@ func TestAManualRunReplacesADueTimeThatWaitsForAMember(t *testing.T) {
 		"only the latest":             {due("") + "at 20s; fire a fires=20s next=30s date=1; run a date=1", []uint64{2}},
 		"an owed date stays":          {due("for_date=previous") + "run a date=1; cancel 2; = a missed day=1 retry=2", []uint64{1}},
 		"a cancel leaves it missed":   {due("") + "run a date=1; cancel 2; = a missed retry=2", []uint64{1}},
+		"so it does with replace":     {due("overlap=replace") + "run a date=1; cancel 2; = a missed retry=2", nil},
 		"not another date":            {due("") + "run a date=2 own", nil},
 		"not other values":            {due("") + "run a date=1 p=c:acme", nil},
 		"not with some items":         {due("each=x,y") + "run a date=1 items=x", nil},

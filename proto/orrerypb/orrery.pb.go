@@ -6638,7 +6638,7 @@ type Standing struct {
 	Later         []*Standing            `protobuf:"bytes,12,rep,name=later,proto3" json:"later,omitempty"`                                           // for each later job of the chain that would lose a value: job, dropped and defaulted
 	Job           string                 `protobuf:"bytes,13,opt,name=job,proto3" json:"job,omitempty"`                                               // only in later
 	TakesOver     bool                   `protobuf:"varint,15,opt,name=takes_over,json=takesOver,proto3" json:"takes_over,omitempty"`                 // of a new run: the execution by has retries that would give way to it
-	Replaces      bool                   `protobuf:"varint,16,opt,name=replaces,proto3" json:"replaces,omitempty"`                                    // of a new run: the execution by is for a due time, and would be skipped
+	Replaces      bool                   `protobuf:"varint,16,opt,name=replaces,proto3" json:"replaces,omitempty"`                                    // of a new run: the execution by waits for a member, and would be replaced
 	SettledDates  []int32                `protobuf:"varint,14,rep,packed,name=settled_dates,json=settledDates,proto3" json:"settled_dates,omitempty"` // only for a backfill: the failed dates that are done, dismissed or under way
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

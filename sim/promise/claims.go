@@ -145,6 +145,9 @@ func (r *reader) takerOf(x *execution) (y *execution) {
 // noteStandIn marks the execution that is to do the work of x, if x is a due time that was skipped for that reason.
 // Where several could, the state says which.
 func (r *reader) noteStandIn(x *execution) {
+	if y := r.replacerByHand(x); y != nil {
+		y.replacesDue = true
+	}
 	if x.taker == nil || x.cause == orrery.CauseRepair || x.outcome != orrery.OutcomeSkipped {
 		return
 	}
@@ -153,6 +156,22 @@ func (r *reader) noteStandIn(x *execution) {
 		y = cmp.Or(r.byID[r.commit.takers[i].by], y)
 	}
 	y.replacesDue = true
+}
+
+// replacerByHand returns the new manual execution for the same work, if the overlap policy has cancelled x for it before
+// x had a member. Otherwise it returns nil.
+func (r *reader) replacerByHand(x *execution) *execution {
+	isRegular := x.cause == orrery.CauseScheduled || x.cause == orrery.CauseCatchUp || x.cause == orrery.CauseChain
+	isReplaced := x.outcome == orrery.OutcomeCancelled && x.reason == orrery.ReasonReplaced && len(x.attempts) == 0
+	if !isRegular || !isReplaced || r.raised < fineWorkFrom {
+		return nil
+	}
+	for _, y := range slices.Backward(x.job.executions) {
+		if y.cause == orrery.CauseManual && sameCommand(y.created, x.closed) && y.covers(x.task) {
+			return y
+		}
+	}
+	return nil
 }
 
 // dropsDueTime reports whether x has replaced a due time, and a person has stopped x before its start.

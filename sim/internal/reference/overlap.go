@@ -80,6 +80,7 @@ func (s *Scheduler) enqueue(r *Run) {
 		}
 		for _, o := range where(where(others, isRival), (*Run).fills) {
 			s.reportLostWork(o, r)
+			r.standsIn = r.standsIn || s.standsInFor(r, o)
 			s.stop(o, "replaced")
 		}
 	case len(queue) < j.QueueLimit:

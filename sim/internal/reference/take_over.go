@@ -43,6 +43,12 @@ func (s *Scheduler) takeOverDueTime(r *Run, open []*Run) {
 	}
 }
 
+// standsInFor reports whether r is a new manual run, and does the work of a scheduled or chained run that has no member.
+func (s *Scheduler) standsInFor(r, old *Run) bool {
+	isRegular := old.hasDueTime() || old.Cause == Chained
+	return !s.CoarseWork && r.Cause == Manual && r.Created == s.Now && isRegular && old.Phase < Started && r.does(old)
+}
+
 // dropsDueTime reports whether r has replaced a due time, and a person has stopped r before its start. The due time is
 // then missed.
 func (r *Run) dropsDueTime(reason string) bool {

@@ -116,6 +116,7 @@ func replaceRivals(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb
 	for _, id := range load.OpenIDs(tx.KV, j.Uid) {
 		other := tx.Execution(id)
 		if !facts.WaitsInLane(other.ExecutionRecord) && other.Backfill == 0 && owed.AreRivals(tx, x, other) {
+			x.StandsIn = x.StandsIn || owed.StandsInFor(tx, x, other)
 			reportLostWork(tx, other, x, orrery.ReasonReplaced)
 			StopAttempts(tx, other, orrery.ReasonReplaced)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
@@ -30,13 +31,21 @@ func (all Standings) OfRun(uid uint64, command *orrerypb.Manual) *orrerypb.Stand
 		Cause: uint32(orrery.CauseManual), Date: command.Date, OwnDate: command.OwnDate, Given: command.Values,
 	}}
 	run.Subject = subjectOf(run)
-	isAtIt := func(x *orrerypb.ExecutionRecord) bool { return l.isRetrying(x, run) }
+	policy := defs.OverlapOf(l.def, l.State.Has(feature.JobEnds))
+	if defs.IsDkronCompatible(l.def) {
+		policy = orrery.OverlapAllow // its manual runs ignore the policy
+	}
+	isAtIt := func(x *orrerypb.ExecutionRecord) bool {
+		skipsRun := policy == orrery.OverlapSkip && x.Ready && x.Repairs == 0 // the answer to the run says that
+		return l.isRetrying(x, run) && !skipsRun
+	}
 	if open := l.firstOpen(run.Date, isAtIt); open != nil {
 		takesOver := mayRetry(l.withDefinition(open)) && (hasFailedSlot(open) || !facts.HasSlots(open))
 		if len(command.Items) > 0 && open.Progress == nil && facts.HasSlots(open) {
 			takesOver = false // a run for some members takes over only from a roll
 		}
 		replaces := len(command.Items) == 0 && l.State.Has(feature.RunsByHand) && isReplacedBy(open, run)
+		replaces = replaces || (policy == orrery.OverlapReplace && waitsForMember(open) && !takesOver)
 		return &orrerypb.Standing{State: string(work.UnderWay), By: open.Id, TakesOver: takesOver, Replaces: replaces}
 	}
 	old := l.undoneFor(run)

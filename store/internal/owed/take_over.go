@@ -55,6 +55,15 @@ func ReplacedDueTime(tx *txn.Tx, x *txn.Execution) (latest *txn.Execution) {
 	return latest
 }
 
+// StandsInFor reports whether x is a new manual execution, and old is a scheduled or chained one for the same work, which
+// has no member yet. If the overlap policy replaces old, x then owes that work as in [ReplacedDueTime].
+func StandsInFor(tx *txn.Tx, x, old *txn.Execution) bool {
+	isNewByHand := orrery.CauseKind(x.Cause) == orrery.CauseManual && x.CreatedNs == tx.At
+	isRegular := work.IsForDueTime(old.ExecutionRecord) || orrery.CauseKind(old.Cause) == orrery.CauseChain
+	return isNewByHand && isRegular && !facts.HasSlots(old.ExecutionRecord) && tx.Has(feature.RunsByHand) &&
+		work.KeyOf(x).Covers(work.KeyOf(old))
+}
+
 // DropsDueTime reports whether a due time is missed if x ends for a reason: x stands in for that due time, and a person
 // stops x before it has started. That person means only x, and may well expect the due time to run.
 func DropsDueTime(x *txn.Execution, reason orrery.Reason) bool {
