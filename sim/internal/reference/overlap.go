@@ -170,8 +170,11 @@ func (s *Scheduler) promote(j *Job) {
 }
 
 // makeReady lets a run look for members. One that has its members already begins with a part for each, and its
-// deadline counts from now.
+// deadline counts from now. A run that awaits another chain stays queued.
 func (s *Scheduler) makeReady(r *Run) {
+	if r.awaitsOtherChain() {
+		return
+	}
 	r.Phase = Ready
 	r.ready = s.Now
 	r.began = min(r.began, s.Now)

@@ -98,6 +98,34 @@ func (s *Scheduler) movedTo(old *Run, p *Part) *tree {
 	return done.Run.tree
 }
 
+// areLinked reports whether the success done and the row p of old are one piece of work: a catch-up has done what a
+// person had tried in its place, or both go back to the same success of the parent job.
+func (s *Scheduler) areLinked(done *Part, old *Run, p *Part) bool {
+	r := done.Run
+	from, oldFrom := r.takenFrom(done), cmp.Or(s.movedTo(old, p), old.takenFrom(p))
+	isShared := cmp.Or(from, oldFrom) != nil && cmp.Or(from, r.tree) == cmp.Or(oldFrom, old.tree)
+	return isShared || slices.Contains(r.itemRuns, old.tree)
+}
+
+// takenFrom returns the other chain in which the parent of r has done a part of r, or nil.
+func (r *Run) takenFrom(p *Part) *tree {
+	if p.Run != r || p.source == nil || !p.source.isFromOutside(r.tree) {
+		return nil
+	}
+	return p.source.Run.tree
+}
+
+// awaitsOtherChain reports whether the parent of r has items from a chain whose run of the same job takes up room.
+func (r *Run) awaitsOtherChain() bool {
+	if r.redoes || r.backfill != nil || !r.hasItems() || r.followed() == nil {
+		return false
+	}
+	return slices.ContainsFunc(r.followed().rows(), func(p *Part) bool {
+		isThere := func(o *Run) bool { return o.fills() && o.tree == p.Run.tree }
+		return p.isFromOutside(r.tree) && slices.ContainsFunc(r.Job.open, isThere)
+	})
+}
+
 // noteMovedItems notes which of the rows that a run awaits at its end have passed its job in another chain already.
 func (s *Scheduler) noteMovedItems(r *Run) {
 	for _, p := range r.aside {
@@ -149,7 +177,7 @@ func (s *Scheduler) settleItemsOf(u undone, r *Run) bool {
 	old, isShared := u.run, u.sharesItems(r)
 	for _, p := range old.currentRows() {
 		done := r.successNamed(p.name())
-		if p.settled() || done == nil || (!isShared && s.movedTo(old, p) != r.tree) {
+		if p.settled() || done == nil || (!isShared && !s.areLinked(done, old, p)) {
 			continue
 		}
 		old.noteDoneElsewhere(p.Item, done, done.result)

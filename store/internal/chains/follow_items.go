@@ -156,10 +156,11 @@ func findRow(table *orrerypb.ItemTable, index uint32, text string) *orrerypb.Ite
 }
 
 // receiveRow returns what one item of x receives from the same item's row in the parent: the execution id, the exit
-// code and, if the job of x has parameters, the results. scope is the parent's scope, which decides whether secret
-// results pass. row is nil if the parent has no such item, because an edit has changed the list.
+// code, the other chain that has done the item if there is one and, if the job of x has parameters, the results. scope
+// is the parent's scope, which decides whether secret results pass. row is nil if the parent has no such item, because
+// an edit has changed the list.
 func receiveRow(s *txn.State, x *txn.Execution, row *orrerypb.ItemRow, scope string) *orrerypb.ItemRow {
-	source := &orrerypb.ItemRow{Execution: row.GetExecution(), ExitCode: row.GetExitCode()}
+	source := &orrerypb.ItemRow{Execution: row.GetExecution(), ExitCode: row.GetExitCode(), Root: row.GetRoot()}
 	if len(x.Def.Job.Params) > 0 {
 		source.Results = ValuesFromScope(s, jobAsSeenBy(x), row.GetResults(), scope)
 		source.ResultsCut = row.GetResultsCut()

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -17,6 +18,30 @@ import (
 //
 //	first chain   extract  a ✗  b ✗ ──────────────────── retry: b ✓ ── load  b ✓, a from the second chain
 //	second chain              extract  a ✓ ── load  a ✓
+
+// AwaitsOtherChain reports whether x, which has no slots, must not get its turn yet: its parent has taken items over
+// from another chain, whose execution of the same job has its turn. Only the end of that execution shows which of these
+// items x still has to run. An execution that waits itself holds up nobody, so two chains never wait for each other.
+func AwaitsOtherChain(tx *txn.Tx, x *txn.Execution) bool {
+	if len(x.Parents) == 0 || x.Redoes || x.Backfill != 0 || !tx.Has(feature.Work) {
+		return false
+	}
+	j := tx.Job(x.Uid)
+	parent := values.FollowedParent(&x.Def.Job, x.Parents)
+	if parent == nil || j.Open == j.Waiting {
+		return false
+	}
+	roots := map[uint64]bool{}
+	for _, row := range latestTable(tx.KV, load.Tree(tx.KV, x.Root), parent).GetRows() {
+		if row.Root != 0 && row.Root != x.Root {
+			roots[row.Root] = true
+		}
+	}
+	return len(roots) > 0 && slices.ContainsFunc(load.OpenIDs(tx.KV, j.Uid), func(id uint64) bool {
+		other := tx.Execution(id)
+		return roots[other.Root] && !facts.WaitsInLane(other.ExecutionRecord)
+	})
+}
 
 // passedItem is the success of an item in another chain. The zero value stands for no success.
 type passedItem struct {

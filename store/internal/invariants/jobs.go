@@ -153,8 +153,8 @@ func (c *checker) checkHistory(j *orrerypb.JobState, def *defs.Definition) {
 func (c *checker) checkOverlap(j *orrerypb.JobState, def *defs.Definition) {
 	ends := c.state.Has(feature.JobEnds)
 	for _, lane := range []string{index.LaneCurrent, index.LaneSerial} {
-		_, waiting := records.FirstID(c.kv, records.Queued.Of(j.Uid, lane))
-		c.must(!waiting || !txn.OverlapAllows(j, def, defs.OverlapOf(def, ends), lane),
+		hasRoom := txn.OverlapAllows(j, def, defs.OverlapOf(def, ends), lane)
+		c.must(!hasRoom || life.FirstInLane(txn.New(c.state, c.kv), j.Uid, lane) == 0,
 			"job %q: an execution waits that may start", j.Name)
 	}
 	if id, waiting := records.FirstID(c.kv, records.Queued.Of(j.Uid, index.LaneBackfill)); waiting {

@@ -4,6 +4,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
+	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/index"
 	"github.com/orrery-scheduler/orrery/store/internal/owed"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -34,8 +35,10 @@ func StartQueued(tx *txn.Tx, j *txn.Job) {
 func nextQueued(tx *txn.Tx, j *txn.Job) *txn.Execution {
 	var next uint64
 	for _, lane := range []string{index.LaneCurrent, index.LaneSerial} {
-		id, ok := records.FirstID(tx.KV, records.Queued.Of(j.Uid, lane))
-		if ok && (next == 0 || id < next) && mayStartAnother(tx, j, lane) {
+		if !mayStartAnother(tx, j, lane) {
+			continue
+		}
+		if id := FirstInLane(tx, j.Uid, lane); id != 0 && (next == 0 || id < next) {
 			next = id
 		}
 	}
@@ -55,6 +58,25 @@ func nextQueued(tx *txn.Tx, j *txn.Job) *txn.Execution {
 		return nil
 	}
 	return x
+}
+
+// FirstInLane returns the id of the oldest execution in a lane of the job uid that waits only for the overlap policy, or
+// 0 if there is none.
+func FirstInLane(tx *txn.Tx, uid uint64, lane string) uint64 {
+	prefix := records.Queued.Of(uid, lane)
+	first, ok := records.FirstID(tx.KV, prefix)
+	if !ok {
+		return 0
+	}
+	if !chains.AwaitsOtherChain(tx, tx.Execution(first)) {
+		return first
+	}
+	for _, id := range records.AllIDs(tx.KV, prefix)[1:] {
+		if !chains.AwaitsOtherChain(tx, tx.Execution(id)) {
+			return id
+		}
+	}
+	return 0
 }
 
 // enqueue queues an execution behind those that occupy its job. If the queue is full, the oldest execution is skipped

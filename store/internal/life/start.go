@@ -13,8 +13,13 @@ import (
 )
 
 // start gives an execution its turn, once the overlap policy allows it. The execution begins on members if the leader
-// has chosen some in advance; otherwise it waits for [Assign]. start reports whether it has used members.
+// has chosen some in advance; otherwise it waits for [Assign]. start reports whether it has used members. It
+// queues an execution for which [chains.AwaitsOtherChain] is true instead.
 func start(tx *txn.Tx, x *txn.Execution, members []*orrerypb.Place) bool {
+	if chains.AwaitsOtherChain(tx, x) {
+		tx.SaveExecution(x)
+		return false
+	}
 	dropOutdatedItems(x)
 	chains.UpdateHomes(tx, x)
 	if len(x.Members) > 0 {

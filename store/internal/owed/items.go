@@ -38,7 +38,7 @@ func settleItems(tx *txn.Tx, j *txn.Job, x *txn.Execution, settled *Settled) {
 		isSameWork := sharesItems(x, old, u, isAskedFor(tx, x))
 		for _, row := range items.Filter(items.CurrentRows(old.ExecutionRecord), items.State.Unsettled) {
 			done := ran.succeeded[row.Text]
-			if done != nil && (isSameWork || handedOverTo(tx, old, row) == x.Root) {
+			if done != nil && (isSameWork || areLinked(tx, x, old, done, row)) {
 				noteDoneElsewhere(old, row, done, ran.results[items.Key(x.ExecutionRecord, done)])
 				tx.SaveExecution(old)
 			}
@@ -139,6 +139,25 @@ func takesItemResults(x *txn.Execution) bool {
 	job := &x.Def.Job
 	parent := values.FollowedParent(job, x.Parents)
 	return parent != nil && len(jobs.SharedParams(job, wire.ToGiven(x.Given), wire.ToParent(parent))) < len(job.Params)
+}
+
+// areLinked reports whether the item done of x and the item row of old are one piece of work, whatever the keys of the
+// two chains: x is a catch-up for which old stands in, or both have the item from the same success of the parent job.
+func areLinked(tx *txn.Tx, x, old *txn.Execution, done, row *orrerypb.ItemRow) bool {
+	if slices.Contains(x.ItemRuns, old.Root) {
+		return true
+	}
+	from, oldFrom := takenFrom(x, done), cmp.Or(handedOverTo(tx, old, row), takenFrom(old, row))
+	return cmp.Or(from, oldFrom) != 0 && cmp.Or(from, x.Root) == cmp.Or(oldFrom, old.Root)
+}
+
+// takenFrom returns the root of the other chain in which the parent job has done an item that has a slot in the closed
+// execution x, or 0.
+func takenFrom(x *txn.Execution, row *orrerypb.ItemRow) uint64 {
+	if row.Execution != x.Id || int(row.Slot) >= len(x.Slots) {
+		return 0
+	}
+	return x.Slots[row.Slot].Item.GetSource().GetRoot()
 }
 
 // handedOverTo returns the root of the chain in which the parent job has done an item for which old has only waited, or
