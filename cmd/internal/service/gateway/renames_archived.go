@@ -15,13 +15,8 @@ import (
 // its last snapshot. The archive has them, but no index finds them. So a member reads the archive's audit entries once,
 // when a list first needs them, and afterwards only the entries that were added.
 
-const (
-	// maxArchivedNameChanges bounds a member's memory like the state's audit log, to some tens of megabytes.
-	maxArchivedNameChanges = 100_000
-
-	// rereadDamagedAfter is when a member looks again whether damaged or missing files have been repaired.
-	rereadDamagedAfter = 10 * time.Minute
-)
+// maxArchivedNameChanges bounds a member's memory like the state's audit log, to some tens of megabytes.
+const maxArchivedNameChanges = 100_000
 
 // nameLog has the renames and deletions that a member has found in the files of an archive, of all scopes. It is not
 // modified once it is shared.
@@ -30,10 +25,10 @@ type nameLog struct {
 	foreignBefore time.Time // of the settings; after a restore or rollback, the ids no longer say what is new
 
 	rows      []*orrerypb.ArchiveRow
-	readUpTo  uint64    // all entries up to this id were read
-	highest   uint64    // the highest id that was seen
-	more      uint64    // where an unfinished pass continues; 0: none is unfinished
-	damagedAt time.Time // when a file could not be read; zero: all could
+	readUpTo  uint64 // all entries up to this id were read
+	highest   uint64 // the highest id that was seen
+	more      uint64 // where an unfinished pass continues; 0: none is unfinished
+	isDamaged bool   // some file could not be read
 }
 
 // RenamesFor is [Client.Renames] for a list that [Client.Merge] is about to complete. If that list reaches into the
@@ -129,25 +124,24 @@ func (c *Client) readNameLog(reader *archive.Reader, s Settings) (rows []*orrery
 	})
 	page := reader.Finish(c.ctx, search, s.Archive.GetWritten())
 	if page.Away != nil { // the state has the entries that were added since the last pass
-		return log.rows, log.readUpTo > 0 && log.damagedAt.IsZero()
+		return log.rows, log.readUpTo > 0 && !log.isDamaged
 	}
 	log.rows = append(slices.Clip(log.rows), page.Rows...)
 	log.more = page.More
 	if log.more == 0 {
 		log.readUpTo = log.highest
 	}
-	if len(page.Unreadable) > 0 && log.damagedAt.IsZero() {
-		log.damagedAt = time.Now()
-	}
+	log.isDamaged = log.isDamaged || len(page.Unreadable) > 0
 	// While a new archive gets the history from before its setting, entries with lower ids are still to come.
 	if s.Archive.GetCopy() == nil && s.Archive.GetWritten() >= s.Archive.GetFlush() {
 		c.gateway.archives.names.CompareAndSwap(shared, &log)
 	}
-	return log.rows, log.more == 0 && log.damagedAt.IsZero()
+	return log.rows, log.more == 0 && !log.isDamaged
 }
 
-// isValidAs reports whether a log, which may be nil, can be continued in place of an empty one.
+// isValidAs reports whether a log, which may be nil, can be continued in place of an empty one. A finished pass
+// that has met damaged files begins again, since they may have been repaired.
 func (l *nameLog) isValidAs(empty nameLog) bool {
 	return l != nil && l.reader == empty.reader && l.foreignBefore.Equal(empty.foreignBefore) &&
-		(l.damagedAt.IsZero() || time.Since(l.damagedAt) < rereadDamagedAfter)
+		(!l.isDamaged || l.more != 0)
 }
