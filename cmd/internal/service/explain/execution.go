@@ -232,9 +232,16 @@ func whyQueued(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, de
 	case r.GetReplacing() != 0:
 		return "It is waiting for " + formatExecution(r.GetReplacing()) + ", which it replaces, to end.", decided
 	case isOwedInChain(r) && (job.Overlap == orrery.OverlapSkip || job.Overlap == orrery.OverlapReplace):
-		return sentence + ": the two have different dates or parameter values, so overlap does not skip or replace " +
+		differences := "dates or parameter values"
+		if job.Each.From != "" {
+			differences = "dates, parameter values or items"
+		}
+		return sentence + ": the two have different " + differences + ", so overlap does not skip or replace " +
 			"either of them.", decided
 	case decided != overlapRule(job) || job.Overlap != orrery.OverlapAllow:
+	case kind == orrery.CauseChain && job.Each.From != "":
+		return "It is waiting for the job's execution in another chain to end: " +
+			"the two share items, and each of those runs only once.", rule{}
 	case kind == orrery.CauseCatchUp:
 		return sentence + ": missed due times run one at a time.", misfireRule(job)
 	case kind == orrery.CauseRepair:
