@@ -125,6 +125,23 @@ func TestAnEditDoesNotRepeatADate(t *testing.T) {
 }
 
 // The job is due at 00:06 UTC on Saturday. In the zone Etc/GMT+2, that time comes again at 02:06 UTC.
+func TestAnotherZoneDoesNotRepeatADateThatWasRunByHand(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ask := inVirtualTime(t)
+		ask("POST jobs:apply [" + due("a", "6 0 * * *") + "]")
+		ask(`PUT pauses/hold {"jobs":["a"],"until":"2000-01-01T00:30:00Z","missed":"once"}`)
+		time.Sleep(10 * time.Minute)
+		ask("POST jobs/a/run")
+		time.Sleep(time.Hour)
+		ask(`PUT cluster/config {"zone":"Etc/GMT+2"}`)
+		time.Sleep(3 * time.Hour)
+		all := as[[]api.Execution](ask("GET jobs/a/executions"))
+		if started := slices.DeleteFunc(all, func(x api.Execution) bool { return !x.Started() }); len(started) != 1 {
+			t.Errorf("the job has run %d times, want only by hand", len(started))
+		}
+	})
+}
+
 func TestAnotherZoneDoesNotRepeatADate(t *testing.T) {
 	const westwards = `PUT cluster/config {"zone":"Etc/GMT+2"}`
 	for name, c := range map[string]struct {

@@ -60,7 +60,7 @@ func NextDues(s *txn.State, after orrery.UID, limit int) (found []NextDue, last 
 			isAhead := j.LastDecidedNs > s.Meta.LastAtNs && !j.Deleted && !j.Over
 			if facts.NextDue(j) != 0 || j.PausedBy != "" || isAhead || (facts.IsEnabled(j) && lacksHead(s, t, j)) {
 				d := nextDue(s, t, j)
-				if d.Job.Timezone == "" && len(j.Fired) > 0 && len(j.Early) == 0 {
+				if d.Job.Timezone == "" && j.LastDecidedNs != 0 && len(j.Early) == 0 {
 					d.LastDate = lastDateRun(t, j.Uid)
 				}
 				found = append(found, d)
@@ -75,13 +75,15 @@ func NextDues(s *txn.State, after orrery.UID, limit int) (found []NextDue, last 
 	return found, last
 }
 
-// lastDateRun returns the date of a job's latest execution for a due time that is open or has started, or 0.
+// lastDateRun returns the date of a job's latest execution for a due time that is open or has started, or that a
+// manual run has replaced. It returns 0 if there is none.
 func lastDateRun(t *kv.Tx, uid uint64) orrery.Date {
 	ids := append(load.OpenIDs(t, uid), load.RecentClosedIDs(t, uid)...)
 	slices.Sort(ids)
 	for _, id := range slices.Backward(ids) {
 		x := load.Execution(t, id)
-		if work.IsForDueTime(x) && (x.Outcome == uint32(orrery.OutcomeNone) || work.HasStarted(x)) {
+		hasRun := x.Outcome == uint32(orrery.OutcomeNone) || work.HasStarted(x) || x.TakenOverBy != 0
+		if work.IsForDueTime(x) && hasRun {
 			return orrery.Date(x.Date)
 		}
 	}
