@@ -32,18 +32,27 @@ type container struct {
 	absent   bool // this attempt has certainly created no container: the name may be another attempt's
 }
 
-// newContainer returns the container with a name. run may be nil if the container is only to be removed.
-func newContainer(a access, name string, run *orrerypb.RunAttempt) (*container, error) {
+// engine returns a client that opens the engine's socket as the user of the setting run-as.
+func (a access) engine() (engine, error) {
 	socket, err := Socket(a.Docker)
 	if err != nil {
-		return nil, err
+		return engine{}, err
 	}
 	user, err := platform.UserFor("", a.RunAs)
+	if err != nil {
+		return engine{}, err
+	}
+	return newEngine(socket, user), nil
+}
+
+// newContainer returns the container with a name. run may be nil if the container is only to be removed.
+func newContainer(a access, name string, run *orrerypb.RunAttempt) (*container, error) {
+	e, err := a.engine()
 	if err != nil {
 		return nil, err
 	}
 	return &container{
-		engine:       newEngine(socket, user),
+		engine:       e,
 		access:       a,
 		Stopping:     task.NewStopping(),
 		name:         name,
