@@ -56,6 +56,7 @@ const (
 	probeBackfillUndone = "backfill-left-undone"
 	probeRepairYielded  = "repair-taken-over"
 	probeItemElsewhere  = "item-done-in-another-chain"
+	probeRepairEmptied  = "repair-emptied-by-another-chain"
 	probeDueYielded     = "due-time-taken-over"
 	probeCatchUpYielded = "catch-up-taken-over"
 	probeManualSpared   = "manual-run-withdrawn"
@@ -129,6 +130,7 @@ var ownProbes = orrery.Probes{
 	{Name: probeTakenOver, Component: "cluster", Marks: "a manual run took over from an automatic retry"},
 	{Name: probeRepairYielded, Component: "cluster", Marks: "a manual run took over from a waiting repair"},
 	{Name: probeItemElsewhere, Component: "cluster", Marks: "a run left out an item that another chain had done"},
+	{Name: probeRepairEmptied, Component: "cluster", Marks: "a repair had nothing to run, because another chain had done its items"},
 	{Name: probeDueYielded, Component: "cluster", Marks: "a manual run replaced a due time that waited for a member"},
 	{Name: probeCatchUpYielded, Component: "cluster", Marks: "a manual run made up for a catch-up"},
 	{Name: probePartlyMadeUp, Component: "cluster", Marks: "a partly failed manual run made up for a catch-up"},
@@ -282,6 +284,9 @@ func (w *World) checkWorkProbes(x *orrerypb.ExecutionRecord) {
 func (w *World) checkRepeatProbes(x *orrerypb.ExecutionRecord) {
 	if slices.ContainsFunc(x.Others, func(row *orrerypb.ItemRow) bool { return row.Root != 0 }) {
 		w.probe(probeItemElsewhere)
+		if x.Repairs != 0 && !x.FollowUp && !x.Marked && len(x.Slots) == 0 && x.Progress != nil {
+			w.probe(probeRepairEmptied)
+		}
 	}
 	for _, slot := range x.Slots {
 		switch {

@@ -81,6 +81,8 @@ func repeats(s *orrerypb.Standing) []string {
 	case state == UnderWay && s.TakesOver:
 		clause = fmt.Sprintf("execution %d is doing the same work; a new run ends its retries, "+
 			"and does not continue its chain", by)
+	case state == UnderWay && old != 0: // a retry leaves out the items that are done when it starts
+		clause = fmt.Sprintf("execution %d is doing the same work, and has not ended, so it may be done twice", by)
 	case state == UnderWay:
 		clause = fmt.Sprintf("execution %d is doing the same work, and has not ended, so both would run", by)
 	case state == Continued:

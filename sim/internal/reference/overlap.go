@@ -172,7 +172,11 @@ func (s *Scheduler) promote(j *Job) {
 // makeReady lets a run look for members. One that has its members already begins with a part for each, and its
 // deadline counts from now. A run that awaits another chain stays queued.
 func (s *Scheduler) makeReady(r *Run) {
-	if r.awaitsOtherChain() {
+	if s.awaitsOtherChain(r) {
+		return
+	}
+	if r.isEmptied && r.FansOut() && !r.hasItems() {
+		s.closeByRows(r)
 		return
 	}
 	r.Phase = Ready

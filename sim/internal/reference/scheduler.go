@@ -230,6 +230,7 @@ type Run struct {
 	missed     bool
 	slow       bool
 	pinned     []string // it runs on exactly these members
+	isEmptied  bool     // other chains have done all the members that it was pinned to
 	file       string   // the key of its booking, which may be that of a file
 	runID      string   // of its pings
 	given      map[string]string

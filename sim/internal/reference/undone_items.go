@@ -29,6 +29,21 @@ func (r *Run) noteDoneElsewhere(item Item, done *Part, result Result) {
 	}
 }
 
+// shortenRepair takes an item or member that another chain has done out of the repair of r, unless that has begun.
+func (r *Run) shortenRepair(item Item) {
+	repair := r.repairedBy
+	if repair == nil || repair.Phase >= Started || repair.redoes {
+		return
+	}
+	if left := where(repair.again, func(o Item) bool { return o.Index != item.Index }); len(left) < len(repair.again) {
+		repair.again = left
+		done := r.elsewhere[item.Index]
+		repair.carried = append(repair.carried, done)
+		repair.pinned = where(repair.pinned, func(member string) bool { return member != done.Member })
+		repair.isEmptied = left == nil && item.key == ""
+	}
+}
+
 // noteDoneMeanwhile notes in a repair that has just ended which of its items other chains have done while it was open.
 func (r *Run) noteDoneMeanwhile() {
 	if r.repairs == nil || r.redoes {
@@ -115,14 +130,17 @@ func (r *Run) takenFrom(p *Part) *tree {
 	return p.source.Run.tree
 }
 
-// awaitsOtherChain reports whether the parent of r has items from a chain whose run of the same job takes up room.
-func (r *Run) awaitsOtherChain() bool {
+// awaitsOtherChain reports whether the parent of r has items from a chain whose run of the same job takes up room, or
+// is about to follow.
+func (s *Scheduler) awaitsOtherChain(r *Run) bool {
 	if r.redoes || r.backfill != nil || !r.hasItems() || r.followed() == nil {
 		return false
 	}
 	return slices.ContainsFunc(r.followed().rows(), func(p *Part) bool {
 		isThere := func(o *Run) bool { return o.fills() && o.tree == p.Run.tree }
-		return p.isFromOutside(r.tree) && slices.ContainsFunc(r.Job.open, isThere)
+		isComing := func(f *Follow) bool { return f.Job == r.Job && f.Parents[0].tree == p.Run.tree }
+		return p.isFromOutside(r.tree) &&
+			(slices.ContainsFunc(r.Job.open, isThere) || slices.ContainsFunc(s.follows, isComing))
 	})
 }
 
@@ -181,6 +199,7 @@ func (s *Scheduler) settleItemsOf(u undone, r *Run) bool {
 			continue
 		}
 		old.noteDoneElsewhere(p.Item, done, done.result)
+		old.shortenRepair(p.Item)
 	}
 	left := u.leftRows()
 	takesOver := isShared && r.failed() && r.chain != nil && r.tree.root.only == nil && r.hasAll(left) &&

@@ -20,15 +20,16 @@ import (
 //	second chain              extract  a ✓ ── load  a ✓
 
 // AwaitsOtherChain reports whether x, which has no slots, must not get its turn yet: its parent has taken items over
-// from another chain, whose execution of the same job has its turn. Only the end of that execution shows which of these
-// items x still has to run. An execution that waits itself holds up nobody, so two chains never wait for each other.
+// from another chain, whose execution of the same job has its turn, or is about to be created. Only the end of that
+// execution shows which of these items x still has to run. An execution that waits itself holds up nobody, so two chains
+// never wait for each other.
 func AwaitsOtherChain(tx *txn.Tx, x *txn.Execution) bool {
 	if len(x.Parents) == 0 || x.Redoes || x.Backfill != 0 || !tx.Has(feature.Work) {
 		return false
 	}
 	j := tx.Job(x.Uid)
 	parent := values.FollowedParent(&x.Def.Job, x.Parents)
-	if parent == nil || j.Open == j.Waiting {
+	if parent == nil || (j.Open == j.Waiting && j.Outbox == 0) {
 		return false
 	}
 	roots := map[uint64]bool{}
@@ -37,10 +38,49 @@ func AwaitsOtherChain(tx *txn.Tx, x *txn.Execution) bool {
 			roots[row.Root] = true
 		}
 	}
-	return len(roots) > 0 && slices.ContainsFunc(load.OpenIDs(tx.KV, j.Uid), func(id uint64) bool {
+	if len(roots) == 0 {
+		return false
+	}
+	isComing := func(row *orrerypb.OutboxRow) bool { return roots[row.Root] }
+	if j.Outbox > 0 && slices.ContainsFunc(load.ChainOutboxOf(tx.KV, j.Uid), isComing) {
+		return true
+	}
+	return slices.ContainsFunc(load.OpenIDs(tx.KV, j.Uid), func(id uint64) bool {
 		other := tx.Execution(id)
 		return roots[other.Root] && !facts.WaitsInLane(other.ExecutionRecord)
 	})
+}
+
+// ShortenRepair takes the items or members that other chains have done out of the repair of old, if that repair has no
+// slots yet. A repair that has nothing left still takes its turn, and then continues its chain.
+func ShortenRepair(tx *txn.Tx, old *txn.Execution) {
+	x := tx.Execution(old.RepairedBy)
+	if x == nil || x.Closed() || facts.HasSlots(x.ExecutionRecord) || x.Redoes {
+		return
+	}
+	plan := ItemPlan{ByIndex: x.ByIndex, Others: x.Others}
+	for _, done := range old.DoneElsewhere {
+		i := slices.IndexFunc(x.Rerun, func(item *orrerypb.Item) bool { return item.Index == done.Index })
+		if i < 0 {
+			continue
+		}
+		plan.Others = slices.DeleteFunc(plan.Others, func(row *orrerypb.ItemRow) bool { return row.Index == done.Index })
+		item := &orrerypb.Item{Index: done.Index, Text: done.Text}
+		plan.carry(item, passedItem{done, old.Carried[items.Key(old.ExecutionRecord, done)]})
+		// An earlier repair may share the lists.
+		x.Rerun = slices.Concat(x.Rerun[:i], x.Rerun[i+1:])
+		x.Members = slices.DeleteFunc(slices.Clone(x.Members), func(member string) bool { return member == done.Text })
+	}
+	items.Sort(plan.Others)
+	x.Others = plan.Others
+	CarryResults(x, plan)
+	tx.SaveExecution(x)
+}
+
+// IsEmptiedRoll reports whether x, which has no slots, is the repair of a roll that [ShortenRepair] has left no member.
+func IsEmptiedRoll(x *txn.Execution) bool {
+	isFromOtherChain := func(row *orrerypb.ItemRow) bool { return row.Root != 0 }
+	return x.OfMembers && len(x.Members) == 0 && slices.ContainsFunc(x.Others, isFromOtherChain)
 }
 
 // passedItem is the success of an item in another chain. The zero value stands for no success.

@@ -100,6 +100,9 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.R
 	for _, key := range settled.Bookings {
 		bookings.Dismiss(tx, j, key)
 	}
+	for _, old := range settled.Repaired {
+		chains.ShortenRepair(tx, old)
+	}
 	end := alerts.RecordEnd(tx, j, x, settled.Any)
 	stats.CountEnd(tx, j, x)
 	stats.CountDay(tx, outcome)
@@ -134,6 +137,11 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.R
 
 	// 9. Pass the turn on. Executions that already wait go before new follow-ups. The backfill is reviewed last,
 	// because children and follow-ups can add to its open executions, and it ends when it has none.
+	if items.IsRoll(x.ExecutionRecord) && tx.Has(feature.Work) {
+		// A roll has follow-ups only in other jobs. They come first, because an emptied roll closes as soon as it has its
+		// turn, and its own follow-ups must wait for them.
+		admitFollowUps(tx, x)
+	}
 	StartQueued(tx, j)
 	admitFollowUps(tx, x)
 	ReviewBackfill(tx, x.Backfill)

@@ -138,7 +138,8 @@ func losesChoice(x *txn.Execution, next *defs.Definition) bool {
 // dropOutdatedItems makes a repair run the whole job afresh if the job has gained or lost its each since the original
 // execution. The items, members and results that the repair took over then no longer apply.
 func dropOutdatedItems(x *txn.Execution) {
-	hadItems, hasItems := chains.HasList(x) && len(x.Members) == 0, !x.Def.Job.Each.IsZero()
+	hadItems := chains.HasList(x) && len(x.Members) == 0 && !chains.IsEmptiedRoll(x)
+	hasItems := !x.Def.Job.Each.IsZero()
 	if hadItems != hasItems {
 		x.Members = nil
 		x.Rerun = nil

@@ -14,7 +14,7 @@ import (
 
 // start gives an execution its turn, once the overlap policy allows it. The execution begins on members if the leader
 // has chosen some in advance; otherwise it waits for [Assign]. start reports whether it has used members. It
-// queues an execution for which [chains.AwaitsOtherChain] is true instead.
+// queues an execution for which [chains.AwaitsOtherChain] is true instead, and closes a roll that has no member left.
 func start(tx *txn.Tx, x *txn.Execution, members []*orrerypb.Place) bool {
 	if chains.AwaitsOtherChain(tx, x) {
 		tx.SaveExecution(x)
@@ -24,6 +24,11 @@ func start(tx *txn.Tx, x *txn.Execution, members []*orrerypb.Place) bool {
 	chains.UpdateHomes(tx, x)
 	if len(x.Members) > 0 {
 		startPinned(tx, x)
+		return false
+	}
+	if chains.IsEmptiedRoll(x) {
+		attempts.AdoptPlan(x, chains.PlanRows(x, x.Others), true)
+		CloseWithoutSlots(tx, x)
 		return false
 	}
 	x.Ready = true

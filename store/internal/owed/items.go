@@ -36,12 +36,16 @@ func settleItems(tx *txn.Tx, j *txn.Job, x *txn.Execution, settled *Settled) {
 			continue
 		}
 		isSameWork := sharesItems(x, old, u, isAskedFor(tx, x))
+		doneBefore := len(old.DoneElsewhere)
 		for _, row := range items.Filter(items.CurrentRows(old.ExecutionRecord), items.State.Unsettled) {
 			done := ran.succeeded[row.Text]
 			if done != nil && (isSameWork || areLinked(tx, x, old, done, row)) {
 				noteDoneElsewhere(old, row, done, ran.results[items.Key(x.ExecutionRecord, done)])
 				tx.SaveExecution(old)
 			}
+		}
+		if len(old.DoneElsewhere) > doneBefore && old.RepairedBy != 0 {
+			settled.Repaired = append(settled.Repaired, old)
 		}
 		switch left := leftRows(old.ExecutionRecord, u); {
 		case !ran.hasWholeList(old) && awaitsCollector(tx, j, old):

@@ -20,6 +20,9 @@ import (
 type Settled struct {
 	Any      bool     // work that the job's own runs had left undone, or the job's lateness
 	Bookings []string // the keys of failed or held bookings that another run has made needless; the caller dismisses them
+
+	// Repaired has the executions whose items the run has done while they have a repair. The caller shortens those repairs.
+	Repaired []*txn.Execution
 }
 
 // Track updates a job's undone records for an execution that has just closed. A success removes the records of the

@@ -95,6 +95,9 @@ func runChild(tx *txn.Tx, key *orrerypb.OutboxKey) *orrerypb.Answer {
 		life.SkipInDoubt(tx, j, x)
 	default:
 		life.Admit(tx, j, x, nil)
+		if tx.Has(feature.Work) {
+			life.StartQueued(tx, j) // an execution of another chain may have waited for the row, and need not wait for x
+		}
 		life.ReviewBackfill(tx, x.Backfill)
 	}
 	return txn.CreatedExecution(j, x)
