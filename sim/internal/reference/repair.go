@@ -1,6 +1,9 @@
 package reference
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // Repair says what is to become of a run that did not succeed, or whose success was wrong.
 type Repair struct {
@@ -59,7 +62,8 @@ func (s *Scheduler) brokenAfter(r *Run) []*Run {
 
 // onlyAwaits reports whether all that a run lacks is still to be done in the job that it follows.
 func (r *Run) onlyAwaits() bool {
-	parent := r.Job.followedAmong(r.tree.handing)
+	// A repair that was taken over leaves its chain no end. The items are then as the first end has left them.
+	parent := cmp.Or(r.Job.followedAmong(r.tree.handing), r.Job.followedAmong(r.parents))
 	return parent != nil && r.incomplete() && !slices.ContainsFunc(r.rows(), func(p *Part) bool {
 		return !p.settled() && (p.standing != awaited || parent.rowOf(p.Item).settled())
 	})
