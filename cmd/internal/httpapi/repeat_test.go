@@ -125,19 +125,47 @@ func TestAnEditDoesNotRepeatADate(t *testing.T) {
 }
 
 // The job is due at 00:06 UTC on Saturday. In the zone Etc/GMT+2, that time comes again at 02:06 UTC.
-func TestAnotherZoneDoesNotRepeatADateThatWasRunByHand(t *testing.T) {
+func TestAnotherZoneDoesNotRepeatADueTimeThatNeverFired(t *testing.T) {
+	hold := func(missed string) string {
+		return `PUT pauses/hold {"jobs":["a"],"until":"2000-01-01T00:30:00Z","missed":"` + missed + `"}`
+	}
+	for name, c := range map[string]struct {
+		before, after string // the requests around the due time
+		days          int    // between the second request and the change
+		want          int    // started executions
+	}{
+		"a manual run replaces the catch-up": {hold("once"), "POST jobs/a/run", 0, 1},
+		"a pause skips it":                   {hold("skip"), "GET jobs/a", 0, 1},
+		"it is skipped":                      {"POST jobs/a/skip", "GET jobs/a", 0, 0},
+		"two days are skipped":               {"POST jobs/a/skip", "POST jobs/a/skip", 1, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				ask := inVirtualTime(t)
+				ask("POST jobs:apply [" + due("a", "6 0 * * *") + "]")
+				ask(c.before)
+				time.Sleep(10 * time.Minute)
+				ask(c.after)
+				time.Sleep(time.Duration(1+24*c.days) * time.Hour)
+				ask(`PUT cluster/config {"zone":"Etc/GMT+2"}`)
+				time.Sleep(3 * time.Hour)
+				all := as[[]api.Execution](ask("GET jobs/a/executions"))
+				if started := slices.DeleteFunc(all, func(x api.Execution) bool { return !x.Started() }); len(started) != c.want {
+					t.Errorf("the job has run %d times, want %d", len(started), c.want)
+				}
+			})
+		})
+	}
+}
+
+func TestDisablingDoesNotAdviseASkippedDate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ask := inVirtualTime(t)
-		ask("POST jobs:apply [" + due("a", "6 0 * * *") + "]")
-		ask(`PUT pauses/hold {"jobs":["a"],"until":"2000-01-01T00:30:00Z","missed":"once"}`)
-		time.Sleep(10 * time.Minute)
-		ask("POST jobs/a/run")
-		time.Sleep(time.Hour)
-		ask(`PUT cluster/config {"zone":"Etc/GMT+2"}`)
-		time.Sleep(3 * time.Hour)
-		all := as[[]api.Execution](ask("GET jobs/a/executions"))
-		if started := slices.DeleteFunc(all, func(x api.Execution) bool { return !x.Started() }); len(started) != 1 {
-			t.Errorf("the job has run %d times, want only by hand", len(started))
+		ask("POST jobs:apply [" + due("a", "6 0 * * *", `"for_date":"previous"`) + "]")
+		ask("POST jobs/a/skip")
+		answer := ask("POST jobs:plan [" + due("a", "6 0 * * *", `"for_date":"previous"`, `"disabled":true`) + "]")
+		if want := "orrery job run a --date 2000-01-01"; !strings.Contains(answer.body, want) {
+			t.Errorf("the plan lacks %q: %s", want, answer.body)
 		}
 	})
 }

@@ -107,11 +107,7 @@ func MoveSkipTo(c *Catalog, def *Definition, to func() *orrery.Schedule, now tim
 	if skip == nil {
 		return nil
 	}
-	record := Current(c, RefOf(wire.KindPause, skip.Name))
-	// To find the due times that the user meant, use the calendars and time zone from when the skip was written.
-	whenWritten := c.config(c.calendarsBefore(def, record.UpdatedNs+1))
-	whenWritten.Zone = skip.Timezone
-	before, after := WithSettings(def, whenWritten).Schedule, to()
+	before, after := c.scheduleMeantBy(skip, def), to()
 	if before == nil || after == nil {
 		return nil
 	}
@@ -121,11 +117,33 @@ func MoveSkipTo(c *Catalog, def *Definition, to func() *orrery.Schedule, now tim
 	}
 	return &orrerypb.MovedSkip{
 		Pause:    skip.Name,
-		Version:  record.Version,
+		Version:  Current(c, RefOf(wire.KindPause, skip.Name)).Version,
 		FromNs:   wire.Nanos(first),
 		UntilNs:  wire.Nanos(last.Add(pause.SkipLength)),
 		Timezone: after.Zone().String(),
 	}
+}
+
+// DateSkippedByHand returns the date of a job's due time, if "orrery job skip" has skipped it. Otherwise it returns 0.
+// The cluster's time zone may have changed since.
+func DateSkippedByHand(c *Catalog, def *Definition, due time.Time) orrery.Date {
+	skip := pause.PendingSkip(OrEmpty(c).jobs, def.Job.Name, def.Job.Scope(), due.Add(-1))
+	if skip == nil || skip.From.After(due) {
+		return 0
+	}
+	if meant := c.scheduleMeantBy(skip, def); meant != nil {
+		return meant.DateOf(due)
+	}
+	return 0
+}
+
+// scheduleMeantBy returns a job's schedule with the calendars and the time zone from when its skip was written. It
+// returns nil if that cannot be parsed.
+func (c *Catalog) scheduleMeantBy(skip *orrery.Pause, def *Definition) *orrery.Schedule {
+	written := Current(c, RefOf(wire.KindPause, skip.Name)).UpdatedNs
+	config := c.config(c.calendarsBefore(def, written+1))
+	config.Zone = skip.Timezone
+	return WithSettings(def, config).Schedule
 }
 
 // parsePauses rebuilds all fields of c that describe pauses. known has the parsed pauses that are still valid, by ref,

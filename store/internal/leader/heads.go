@@ -25,8 +25,8 @@ type NextDue struct {
 	Last             time.Time // the latest due time that was fired or skipped; zero if there is none
 	Moved            bool      // Head was moved since Last was decided
 
-	// LastDate is the date of the latest due time that has run or is about to run. Only [NextDues] sets it, and only
-	// for a job in the cluster's time zone whose history has that run. Otherwise it is 0.
+	// LastDate is the date of the latest due time that has run, is about to run, or was skipped by "orrery job skip".
+	// Only [NextDues] sets it, and only for a job in the cluster's time zone whose history has that run. Otherwise it is 0.
 	LastDate orrery.Date
 
 	// State is the input for [defs.Catalog.Timeline]. It is nil if the cluster has never had a named definition, such
@@ -61,7 +61,7 @@ func NextDues(s *txn.State, after orrery.UID, limit int) (found []NextDue, last 
 			if facts.NextDue(j) != 0 || j.PausedBy != "" || isAhead || (facts.IsEnabled(j) && lacksHead(s, t, j)) {
 				d := nextDue(s, t, j)
 				if d.Job.Timezone == "" && j.LastDecidedNs != 0 && len(j.Early) == 0 {
-					d.LastDate = lastDateRun(t, j.Uid)
+					d.LastDate = max(lastDateRun(t, j.Uid), defs.DateSkippedByHand(s.Catalog, d.Definition, d.Last))
 				}
 				found = append(found, d)
 			}

@@ -53,8 +53,12 @@ func lostDateWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job or
 				"dates whose work is still owed stay listed in orrery job attention",
 			window.Pause, head.In(before.Zone()).Format(dueLayout))}
 	}
+	skip := pause.PendingSkip(k.Pauses, former.Name, former.Scope(), now)
+	if job.Disabled && skip != nil && !skip.From.After(head) {
+		head = before.Next(pause.LastSkipped(skip)) // the skipped due times would not have run anyway
+	}
 	switch date := before.DateOf(head); {
-	case !isAhead(before, date, now):
+	case head.IsZero(), !isAhead(before, date, now):
 	case dropsDates:
 		return []string{fmt.Sprintf(
 			"disabled: the dates from %[1]s on do not run until the job is enabled, and orrery job attention will not list "+
