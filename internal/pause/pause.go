@@ -18,6 +18,10 @@ const (
 	// MaxPauses is the maximum number of pauses in a cluster, ended ones included.
 	MaxPauses = 1000
 
+	// MaxForAutomatic is the number of pauses at which Orrery stops skipping repeated due times by itself, so that the
+	// other half is left to people.
+	MaxForAutomatic = MaxPauses / 2
+
 	// PauseKept is how long an ended pause is kept: its Missed still applies to due times that no leader has decided.
 	PauseKept = 7 * 24 * time.Hour
 

@@ -13,7 +13,7 @@ import (
 
 // SkipRepeat writes the pause that "orrery job skip" would write for a window of due times, which would repeat a date
 // that the job has run. It returns the name of the pause, or "" if it has written none: the job has a pending skip
-// already, or there is no room. Half of all pauses are left to people. Only the times and the zone of window are read.
+// already, or there is no room. Only the times and the zone of window are read.
 func SkipRepeat(tx *txn.Tx, j *txn.Job, window *orrerypb.MovedSkip) (name string) {
 	pauses := defs.AllJobPauses(tx.State.Catalog)
 	if !tx.Has(feature.Named) || pause.PendingSkip(pauses, j.Name, j.Scope, wire.Time(tx.At)) != nil {
@@ -26,7 +26,7 @@ func SkipRepeat(tx *txn.Tx, j *txn.Job, window *orrerypb.MovedSkip) (name string
 		return stored(name) != nil && !isSkipOf(j, wire.ToPause(stored(name).Named))
 	})
 	former := stored(name)
-	if former == nil && (len(pauses) >= orrery.MaxPauses/2 || !limits.HasRoomForPause(tx, j.Scope)) {
+	if former == nil && (len(pauses) >= pause.MaxForAutomatic || !limits.HasRoomForPause(tx, j.Scope)) {
 		return ""
 	}
 	author := tx.Author

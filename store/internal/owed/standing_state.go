@@ -31,7 +31,7 @@ func (l *lookup) stateOf(old *txn.Execution, names []string) (work.State, uint64
 	}
 	asRecord := asOwedRecord(l.KV, old)
 	u := l.recordOf(x)
-	if u == nil && x.Subject != 0 && isStartedByHand(load.Execution(l.KV, x.Root)) && len(x.Parents) == 0 && !items.HasRows(x) {
+	if u == nil && x.Subject != 0 && work.IsStartedByHand(load.Execution(l.KV, x.Root)) && len(x.Parents) == 0 && !items.HasRows(x) {
 		u = oldestWithInput(l.KV, l.job, old) // see retriesOtherWork
 		asRecord = cmp.Or(u, asRecord)
 	}
@@ -42,7 +42,7 @@ func (l *lookup) stateOf(old *txn.Execution, names []string) (work.State, uint64
 		return l.wouldDo(l.withDefinition(other), asRecord)
 	}
 	isAtIt := func(open *orrerypb.ExecutionRecord) bool {
-		isForIt := x.Owed || open.Repairs != 0 || isStartedByHand(open) // the next due time is no retry of regular work
+		isForIt := x.Owed || open.Repairs != 0 || work.IsStartedByHand(open) // the next due time is no retry of regular work
 		return isForIt && (doesIt(open) || l.runsLeftItem(open, old, asRecord, names) || l.runsLackingMember(open, old))
 	}
 	if open := l.firstOpen(x.Date, isAtIt); open != nil {
@@ -199,9 +199,9 @@ func (l *lookup) wouldDo(x *txn.Execution, u *orrerypb.Undone) bool {
 // isAskedFor is the function of that name, for a query.
 func (l *lookup) isAskedFor(x *orrerypb.ExecutionRecord) bool {
 	if x.Root == x.Id {
-		return isStartedByHand(x)
+		return work.IsStartedByHand(x)
 	}
-	return isStartedByHand(load.Execution(l.KV, x.Root))
+	return work.IsStartedByHand(load.Execution(l.KV, x.Root))
 }
 
 // runsLeftItem reports whether an open execution of another chain is to run one of the items that old has left. u

@@ -114,13 +114,7 @@ func hasSameInput(x *txn.Execution, input uint64, u *orrerypb.Undone) bool {
 // isAskedFor reports whether a person has started the chain of x, by a manual run or a backfill. Two due times or two
 // bookings are different work even if their values are equal.
 func isAskedFor(tx *txn.Tx, x *txn.Execution) bool {
-	return isStartedByHand(ExecutionRecord(tx, x.Root))
-}
-
-// isStartedByHand reports whether a person has asked for the first execution of a chain. root may be nil.
-func isStartedByHand(root *orrerypb.ExecutionRecord) bool {
-	cause := orrery.CauseKind(root.GetCause())
-	return cause == orrery.CauseManual || cause == orrery.CauseBackfill
+	return work.IsStartedByHand(ExecutionRecord(tx, x.Root))
 }
 
 // settleEarlier removes the records of all runs from before the chain of x, for a job with latest_only. A success for

@@ -60,8 +60,7 @@ func ReplacedDueTime(tx *txn.Tx, x *txn.Execution) (latest *txn.Execution) {
 func StandsInFor(tx *txn.Tx, x, old *txn.Execution) bool {
 	isNewByHand := orrery.CauseKind(x.Cause) == orrery.CauseManual && x.CreatedNs == tx.At
 	isRegular := work.IsForDueTime(old.ExecutionRecord) || orrery.CauseKind(old.Cause) == orrery.CauseChain
-	return isNewByHand && isRegular && !facts.HasSlots(old.ExecutionRecord) && tx.Has(feature.RunsByHand) &&
-		work.KeyOf(x).Covers(work.KeyOf(old))
+	return isNewByHand && isRegular && tx.Has(feature.RunsByHand) && mayStandIn(x, old.ExecutionRecord)
 }
 
 // DropsDueTime reports whether a due time is missed if x ends for a reason: x stands in for that due time, and a person
@@ -80,9 +79,14 @@ func lacksDueTime(tx *txn.Tx, id uint64) bool {
 	return !peek.HasAny(record, field.ExecutionDue)
 }
 
-// isReplacedBy reports whether old is for a due time, has its turn but no member yet, and manual does its work.
+// isReplacedBy reports whether old is for a due time and has its turn, and manual may stand in for it.
 func isReplacedBy(old *orrerypb.ExecutionRecord, manual *txn.Execution) bool {
-	return work.IsForDueTime(old) && old.Ready && !facts.HasSlots(old) && work.KeyOf(manual).Covers(work.KeyOf(old))
+	return work.IsForDueTime(old) && old.Ready && mayStandIn(manual, old)
+}
+
+// mayStandIn reports whether old has no member yet, and manual does its work.
+func mayStandIn(manual *txn.Execution, old *orrerypb.ExecutionRecord) bool {
+	return !facts.HasSlots(old) && work.KeyOf(manual).Covers(work.KeyOf(old))
 }
 
 // onlyWaits reports, without decoding it, that an open execution has no slots and is no repair, so that [mayRetry] is

@@ -38,8 +38,7 @@ func isAskedFor(c *gateway.Client, x *orrerypb.ExecutionRecord) bool {
 	if x.Repairs != 0 {
 		x, _ = c.PeekExecution(x.Root)
 	}
-	cause := orrery.CauseKind(x.GetCause())
-	return cause == orrery.CauseManual || cause == orrery.CauseBackfill
+	return work.IsStartedByHand(x)
 }
 
 // countMadeUp returns for how many catch-ups of the job a person's run makes up.

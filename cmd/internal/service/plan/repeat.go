@@ -164,9 +164,9 @@ func wasTryOut(job *orrerypb.JobView, due time.Time) bool {
 	return false
 }
 
-// maySkip reports whether the request may write one more pause in a scope. Half of all pauses are left to people.
+// maySkip reports whether the request may write one more pause in a scope.
 func (r *repeats) maySkip(scope string) bool {
-	room := min(maxRepeatsSkipped, orrery.MaxPauses/2-len(r.catalog.Pauses))
+	room := min(maxRepeatsSkipped, pause.MaxForAutomatic-len(r.catalog.Pauses))
 	return !r.onlyWarn && len(r.skips) < room && r.client.Caller().Rights.May(orrery.RoleWrite, scope)
 }
 
