@@ -57,6 +57,7 @@ const (
 	probeRepairYielded  = "repair-taken-over"
 	probeItemElsewhere  = "item-done-in-another-chain"
 	probeRepairEmptied  = "repair-emptied-by-another-chain"
+	probeItemsRemoved   = "repair-without-the-former-items"
 	probeDueYielded     = "due-time-taken-over"
 	probeCatchUpYielded = "catch-up-taken-over"
 	probeManualSpared   = "manual-run-withdrawn"
@@ -131,6 +132,7 @@ var ownProbes = orrery.Probes{
 	{Name: probeRepairYielded, Component: "cluster", Marks: "a manual run took over from a waiting repair"},
 	{Name: probeItemElsewhere, Component: "cluster", Marks: "a run left out an item that another chain had done"},
 	{Name: probeRepairEmptied, Component: "cluster", Marks: "a repair had nothing to run, because another chain had done its items"},
+	{Name: probeItemsRemoved, Component: "cluster", Marks: "a repair succeeded without items, which an edit had removed"},
 	{Name: probeDueYielded, Component: "cluster", Marks: "a manual run replaced a due time that waited for a member"},
 	{Name: probeCatchUpYielded, Component: "cluster", Marks: "a manual run made up for a catch-up"},
 	{Name: probePartlyMadeUp, Component: "cluster", Marks: "a partly failed manual run made up for a catch-up"},
@@ -311,6 +313,9 @@ func (w *World) checkRepeatProbes(x *orrerypb.ExecutionRecord) {
 	}
 	if x.Repairs == 0 || orrery.Outcome(x.Outcome) != orrery.OutcomeSucceeded {
 		return
+	}
+	if x.Progress == nil && !x.Marked && w.storedExecution(x.Repairs).GetProgress() != nil {
+		w.probe(probeItemsRemoved)
 	}
 	if x.Redoes {
 		w.probe(probeRedone)

@@ -1,6 +1,9 @@
 package reference
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // Repair says what is to become of a run that did not succeed, or whose success was wrong.
 type Repair struct {
@@ -59,11 +62,8 @@ func (s *Scheduler) brokenAfter(r *Run) []*Run {
 
 // onlyAwaits reports whether all that a run lacks is still to be done in the job that it follows.
 func (r *Run) onlyAwaits() bool {
-	ends := r.tree.handing
-	if !slices.ContainsFunc(ends, func(end *Run) bool { return r.Job.follows(end.Def.Name) }) {
-		ends = r.parents // a repair that was taken over leaves no end, and the items as they were
-	}
-	parent := r.Job.followedAmong(ends)
+	// A repair that was taken over, or has lost its items in an edit, leaves the items as they were.
+	parent := cmp.Or(r.Job.followedAmong(r.tree.handing), r.Job.followedAmong(r.parents))
 	return parent != nil && r.incomplete() && !slices.ContainsFunc(r.rows(), func(p *Part) bool {
 		return !p.settled() && (p.standing != awaited || parent.rowOf(p.Item).settled())
 	})

@@ -100,6 +100,12 @@ func refuseAwaiting(tx *txn.Tx, x *txn.Execution) *orrerypb.Answer {
 	if len(awaited) < int(x.Progress.Awaited) {
 		return nil
 	}
+	if !parent.FannedOut && parent.Outcome == uint32(orrery.OutcomeSucceeded) {
+		return apply.Refuse(orrery.Conflict,
+			"execution %d only lacks items of %s, which has succeeded without items since an edit; "+
+				"mark execution %[1]d as done, or dismiss it",
+			x.Id, parent.Job)
+	}
 	return apply.Refuse(orrery.Conflict,
 		"execution %d only lacks items that have not succeeded in %s; retry execution %d, and they follow by themselves",
 		x.Id, parent.Job, parent.Execution)
