@@ -67,6 +67,15 @@ func PendingSkip(ps Pauses, job, scope string, now time.Time) *Pause {
 	return nil
 }
 
+// SkipCovering returns the pause of `orrery job skip` that covers a due time of the job, or nil. The due time may be past.
+func SkipCovering(ps Pauses, job, scope string, due time.Time) *Pause {
+	skip := PendingSkip(ps, job, scope, due.Add(-1))
+	if skip == nil || skip.From.After(due) {
+		return nil
+	}
+	return skip
+}
+
 // MoveSkip computes where p, a pause of `orrery job skip`, belongs when its job changes from the first given schedule
 // to the second. It returns the new first and last skipped due times, and whether either has moved.
 func MoveSkip(p *Pause, before, after *schedule.Schedule, now time.Time) (first, last time.Time, moved bool) {

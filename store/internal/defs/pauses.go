@@ -127,8 +127,8 @@ func MoveSkipTo(c *Catalog, def *Definition, to func() *orrery.Schedule, now tim
 // DateSkippedByHand returns the date of a job's due time, if "orrery job skip" has skipped it. Otherwise it returns 0.
 // The cluster's time zone may have changed since.
 func DateSkippedByHand(c *Catalog, def *Definition, due time.Time) orrery.Date {
-	skip := pause.PendingSkip(OrEmpty(c).jobs, def.Job.Name, def.Job.Scope(), due.Add(-1))
-	if skip == nil || skip.From.After(due) {
+	skip := pause.SkipCovering(OrEmpty(c).jobs, def.Job.Name, def.Job.Scope(), due)
+	if skip == nil {
 		return 0
 	}
 	if meant := c.scheduleMeantBy(skip, def); meant != nil {

@@ -148,8 +148,7 @@ func (r *repeats) isSettled(job *orrerypb.JobView, due time.Time, date orrery.Da
 	if store.EndOn(state.GetEnds(), date) == orrery.OutcomeSucceeded || store.HasFired(state, wire.Nanos(due)) {
 		return true
 	}
-	skip := pause.PendingSkip(r.catalog.Pauses, state.GetName(), gateway.ScopeOf(job), due.Add(-1))
-	return skip != nil && !skip.From.After(due)
+	return pause.SkipCovering(r.catalog.Pauses, state.GetName(), gateway.ScopeOf(job), due) != nil
 }
 
 // wasTryOut reports whether a job got its schedule just before a past due time. job must have its former versions.
