@@ -20,6 +20,15 @@ type undone struct {
 	outdated bool // the run has succeeded before the repair of a parent, which delays no recovery either
 }
 
+// undoneBy returns the work of a run that has ended, as it would be listed.
+func undoneBy(r *Run) undone {
+	u := undone{run: r, date: r.Date, owed: r.owed, missed: !r.failed(), input: r.input()}
+	if r.isForSomeMembers() {
+		u.input = "" // equal values do not make it the work of all members
+	}
+	return u
+}
+
 // shares reports whether a job keeps only one of two.
 func (u undone) shares(o undone) bool {
 	if u.member != o.member {
@@ -67,10 +76,7 @@ func (u undone) doneBy(r *Run) bool {
 // trackWork notes what a run that has just ended leaves undone. It reports whether the run has ended any trouble.
 func (s *Scheduler) trackWork(r *Run) (settled bool) {
 	t := &r.Job.trouble
-	left := undone{run: r, date: r.Date, owed: r.owed, missed: !r.failed(), input: r.input()}
-	if r.isForSomeMembers() {
-		left.input = "" // equal values do not make it the work of all members
-	}
+	left := undoneBy(r)
 	if r.Cause == Booted && !s.CoarseWork {
 		left.member = r.bootedMember()
 	}

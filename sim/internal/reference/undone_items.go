@@ -179,19 +179,28 @@ func (s *Scheduler) settleItems(r *Run) bool {
 	if !r.FansOut() || !slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.N > 0 }) {
 		return false
 	}
+	for _, repair := range r.Job.open {
+		if repair.repairs != nil && repair.Phase < Started && !repair.redoes {
+			if u := undoneBy(repair.repairs); u.isComparableTo(r) { // listed or not
+				s.noteSuccesses(u, r)
+			}
+		}
+	}
 	t := &r.Job.trouble
 	before := len(t.undone)
-	t.undone = slices.DeleteFunc(t.undone, func(u undone) bool {
-		old := u.run
-		isComparable := u.date == r.Date && old.Phase == Closed && old.FansOut() && len(old.rows()) > 0 &&
-			old.hasItems() == r.hasItems() && (r.file == "" || old.subject == r.subject)
-		return isComparable && !u.continuedBy(r) && s.settleItemsOf(u, r)
-	})
+	t.undone = slices.DeleteFunc(t.undone, func(u undone) bool { return u.isComparableTo(r) && s.settleItemsOf(u, r) })
 	return len(t.undone) < before
 }
 
-// settleItemsOf is settleItems for one piece of undone work. It reports whether that ends.
-func (s *Scheduler) settleItemsOf(u undone, r *Run) bool {
+// isComparableTo reports whether r may have done items of the undone work, other than as its repair.
+func (u undone) isComparableTo(r *Run) bool {
+	old := u.run
+	return u.date == r.Date && old.Phase == Closed && old.FansOut() && len(old.rows()) > 0 &&
+		old.hasItems() == r.hasItems() && (r.file == "" || old.subject == r.subject) && !u.continuedBy(r)
+}
+
+// noteSuccesses notes which items of the undone work r has done.
+func (s *Scheduler) noteSuccesses(u undone, r *Run) {
 	old, isShared := u.run, u.sharesItems(r)
 	for _, p := range old.currentRows() {
 		done := r.successNamed(p.name())
@@ -201,6 +210,12 @@ func (s *Scheduler) settleItemsOf(u undone, r *Run) bool {
 		old.noteDoneElsewhere(p.Item, done, done.result)
 		old.shortenRepair(p.Item)
 	}
+}
+
+// settleItemsOf is settleItems for one piece of undone work. It reports whether that ends.
+func (s *Scheduler) settleItemsOf(u undone, r *Run) bool {
+	old, isShared := u.run, u.sharesItems(r)
+	s.noteSuccesses(u, r)
 	left := u.leftRows()
 	takesOver := isShared && r.failed() && r.chain != nil && r.tree.root.only == nil && r.hasAll(left) &&
 		!slices.ContainsFunc(left, func(p *Part) bool { return r.rowNamed(p.name()).settled() })

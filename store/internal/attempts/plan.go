@@ -60,7 +60,7 @@ func AdoptPlan(x *txn.Execution, plan chains.ItemPlan, ofMembers bool) {
 	x.OfMembers = ofMembers && len(plan.Others) > 0
 	x.Total = uint32(plan.Total)
 	x.ByIndex = plan.ByIndex
-	chains.CarryResults(x, plan)
+	chains.CarryResults(x, plan.Carried)
 	x.Progress = &orrerypb.Progress{Items: !ofMembers}
 	items.CountOthers(x.Progress, x.Others)
 }

@@ -19,8 +19,8 @@ type ItemPlan struct {
 	Total   int                 // the length of the list in the run's first execution
 	ByIndex bool                // results are keyed by index, because the items' texts are unfit as keys
 
-	// carried has the results of those Others that have passed the job in another chain, by [items.Key].
-	carried map[string]*orrerypb.Values
+	// Carried has the results of those Others that have passed the job in another chain, by [items.Key].
+	Carried map[string]*orrerypb.Values
 }
 
 // PlanItems returns the plan for x, whose job has the key each. The items come from the first source that applies: the

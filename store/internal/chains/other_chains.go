@@ -1,7 +1,6 @@
 package chains
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/feature"
@@ -73,7 +72,7 @@ func ShortenRepair(tx *txn.Tx, old *txn.Execution) {
 	}
 	items.Sort(plan.Others)
 	x.Others = plan.Others
-	CarryResults(x, plan)
+	CarryResults(x, plan.Carried)
 	tx.SaveExecution(x)
 }
 
@@ -153,20 +152,8 @@ func (plan *ItemPlan) carry(item *orrerypb.Item, passed passedItem) {
 	if passed.results == nil {
 		return
 	}
-	if plan.carried == nil {
-		plan.carried = map[string]*orrerypb.Values{}
+	if plan.Carried == nil {
+		plan.Carried = map[string]*orrerypb.Values{}
 	}
-	plan.carried[items.Key(&orrerypb.ExecutionRecord{ByIndex: plan.ByIndex}, row)] = passed.results
-}
-
-// CarryResults gives x the results that its plan has taken over from other chains.
-func CarryResults(x *txn.Execution, plan ItemPlan) {
-	if len(plan.carried) == 0 {
-		return
-	}
-	all := map[string]*orrerypb.Values{} // the execution that x repairs may share x.Carried
-	maps.Copy(all, x.Carried)
-	maps.Copy(all, plan.carried)
-	x.Carried = all
-	x.ByMember = true
+	plan.Carried[items.Key(&orrerypb.ExecutionRecord{ByIndex: plan.ByIndex}, row)] = passed.results
 }

@@ -223,3 +223,26 @@ func FitSlot(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord, final bool
 		noteCutResults(tx, x, results)
 	}
 }
+
+// CarryResults gives x the results of items that other executions have done, by [items.Key]. x hands them to its child
+// jobs. An item whose results would take the total beyond [values.MaxResultBytes] gets an empty entry instead.
+func CarryResults(x *txn.Execution, results map[string]*orrerypb.Values) {
+	if len(results) == 0 {
+		return
+	}
+	all := map[string]*orrerypb.Values{} // the execution that x repairs may share x.Carried
+	size := 0
+	for key, carried := range x.Carried {
+		all[key] = carried
+		size += proto.Size(carried)
+	}
+	for _, key := range slices.Sorted(maps.Keys(results)) {
+		all[key] = &orrerypb.Values{}
+		if with := size + proto.Size(results[key]); with <= values.MaxResultBytes {
+			all[key] = results[key]
+			size = with
+		}
+	}
+	x.Carried = all
+	x.ByMember = true
+}

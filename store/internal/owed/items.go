@@ -26,27 +26,21 @@ import (
 // settleItems compares the items of the closed execution x with those that other executions have left on the same
 // date, and removes the records that have nothing left.
 func settleItems(tx *txn.Tx, j *txn.Job, x *txn.Execution, settled *Settled) {
-	if j.Undone == 0 || !tx.Has(feature.Work) || x.Progress.GetStarted() == 0 {
+	if j.Undone+j.Open == 0 || !tx.Has(feature.Work) || x.Progress.GetStarted() == 0 {
 		return
 	}
 	ran := newItemRun(x)
+	// An execution whose repair waits may have no record: a newer failure of the same work replaces it.
+	for _, old := range awaitingRepair(tx, j, x) {
+		ran.noteSuccessesIn(tx, old, sharesItems(x, old, newRecord(tx, j, old), isAskedFor(tx, x)), settled)
+	}
 	for _, u := range recordsOnDate(tx, j, x) {
 		old := tx.Execution(u.Execution)
 		if old == nil || !old.Closed() || continuesWork(x, u) || !haveLikeItems(old, x) {
 			continue
 		}
 		isSameWork := sharesItems(x, old, u, isAskedFor(tx, x))
-		doneBefore := len(old.DoneElsewhere)
-		for _, row := range items.Filter(items.CurrentRows(old.ExecutionRecord), items.State.Unsettled) {
-			done := ran.succeeded[row.Text]
-			if done != nil && (isSameWork || areLinked(tx, x, old, done, row)) {
-				noteDoneElsewhere(old, row, done, ran.results[items.Key(x.ExecutionRecord, done)])
-				tx.SaveExecution(old)
-			}
-		}
-		if len(old.DoneElsewhere) > doneBefore && old.RepairedBy != 0 {
-			settled.Repaired = append(settled.Repaired, old)
-		}
+		ran.noteSuccessesIn(tx, old, isSameWork, settled)
 		switch left := leftRows(old.ExecutionRecord, u); {
 		case !ran.hasWholeList(old) && awaitsCollector(tx, j, old):
 		case len(left) == 0, isSameWork && ran.owesAll(left):
@@ -82,6 +76,22 @@ func newItemRun(x *txn.Execution) itemRun {
 	return r
 }
 
+// noteSuccessesIn records in old which of its unsettled items the run has done. Unless the two are the same work, only
+// linked items count.
+func (r itemRun) noteSuccessesIn(tx *txn.Tx, old *txn.Execution, isSameWork bool, settled *Settled) {
+	doneBefore := len(old.DoneElsewhere)
+	for _, row := range items.Filter(items.CurrentRows(old.ExecutionRecord), items.State.Unsettled) {
+		done := r.succeeded[row.Text]
+		if done != nil && (isSameWork || areLinked(tx, r.x, old, done, row)) {
+			noteDoneElsewhere(old, row, done, r.results[items.Key(r.x.ExecutionRecord, done)])
+			tx.SaveExecution(old)
+		}
+	}
+	if len(old.DoneElsewhere) > doneBefore && old.RepairedBy != 0 {
+		settled.Repaired = append(settled.Repaired, old)
+	}
+}
+
 // hasWholeList reports whether the run has every item of old, so that the jobs after it see all of them.
 func (r itemRun) hasWholeList(old *txn.Execution) bool {
 	lacks := func(row *orrerypb.ItemRow) bool { return r.rows[row.Text] == nil }
@@ -107,6 +117,23 @@ func recordsOnDate(tx *txn.Tx, j *txn.Job, x *txn.Execution) []*orrerypb.Undone 
 	for _, u := range sharedRecords(tx.KV, j.JobState) {
 		if u.Date == x.Date {
 			all = append(all, u)
+		}
+	}
+	return all
+}
+
+// awaitingRepair returns the closed executions for the date of x that have items like those of x, and whose repairs
+// have no slots yet.
+func awaitingRepair(tx *txn.Tx, j *txn.Job, x *txn.Execution) (all []*txn.Execution) {
+	isBooking := facts.BookingKeyOf(x.ExecutionRecord) != "" // which is only the same work as itself
+	for _, id := range firstOpenIDs(tx.KV, j.Uid) {
+		repair := ExecutionRecord(tx, id)
+		if repair.GetRepairs() == 0 || repair.Redoes || repair.Date != x.Date || facts.HasSlots(repair) {
+			continue
+		}
+		old := tx.Execution(repair.Repairs)
+		if old != nil && old.Closed() && haveLikeItems(old, x) && (!isBooking || old.Subject == x.Subject) {
+			all = append(all, old)
 		}
 	}
 	return all

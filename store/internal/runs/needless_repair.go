@@ -16,7 +16,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
 	"github.com/orrery-scheduler/orrery/store/internal/owed"
-	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 	"github.com/orrery-scheduler/orrery/store/internal/values"
 )
@@ -108,7 +107,10 @@ func leaveOutOfRepair(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord, r
 	if row != nil {
 		row.State = string(items.Succeeded)
 	}
-	carryResults(repair, values.ResultKey(x.ExecutionRecord, slot), result)
+	if len(result.Results) > 0 {
+		results := proto.CloneOf(&orrerypb.Values{Plain: result.Results, Sealed: result.Handed.GetSealed()})
+		chains.CarryResults(repair, map[string]*orrerypb.Values{values.ResultKey(x.ExecutionRecord, slot): results})
+	}
 	plan := chains.PlanRows(repair, repair.Others)
 	if len(plan.Items) > 0 {
 		tx.SaveExecution(repair)
@@ -165,22 +167,4 @@ func waitingRepair(tx *txn.Tx, x *txn.Execution) *txn.Execution {
 		return nil
 	}
 	return repair
-}
-
-// carryResults adds an item's results, under the item's key, to the results that a repair hands to child jobs. If the
-// total would exceed [values.MaxResultBytes], the item gets an empty entry instead.
-func carryResults(repair *txn.Execution, key string, result *orrerypb.Result) {
-	if len(result.Results) == 0 {
-		return
-	}
-	results := proto.CloneOf(&orrerypb.Values{Plain: result.Results, Sealed: result.Handed.GetSealed()})
-	size := proto.Size(results)
-	all := map[string]*orrerypb.Values{} // an earlier repair may share the map
-	for other, carried := range repair.Carried {
-		all[other] = carried
-		size += proto.Size(carried)
-	}
-	all[key] = pick.If(size <= values.MaxResultBytes, results, &orrerypb.Values{})
-	repair.Carried = all
-	repair.ByMember = true
 }
