@@ -57,6 +57,7 @@ const (
 	probeRepairYielded  = "repair-taken-over"
 	probeItemElsewhere  = "item-done-in-another-chain"
 	probeRepairEmptied  = "repair-emptied-by-another-chain"
+	probeRepairHalfDone = "repair-cancelled-after-a-success"
 	probeItemsRemoved   = "repair-without-the-former-items"
 	probeDueYielded     = "due-time-taken-over"
 	probeCatchUpYielded = "catch-up-taken-over"
@@ -132,6 +133,7 @@ var ownProbes = orrery.Probes{
 	{Name: probeRepairYielded, Component: "cluster", Marks: "a manual run took over from a waiting repair"},
 	{Name: probeItemElsewhere, Component: "cluster", Marks: "a run left out an item that another chain had done"},
 	{Name: probeRepairEmptied, Component: "cluster", Marks: "a repair had nothing to run, because another chain had done its items"},
+	{Name: probeRepairHalfDone, Component: "cluster", Marks: "a repair was cancelled after one of its items had succeeded"},
 	{Name: probeItemsRemoved, Component: "cluster", Marks: "a repair succeeded without items, which an edit had removed"},
 	{Name: probeDueYielded, Component: "cluster", Marks: "a manual run replaced a due time that waited for a member"},
 	{Name: probeCatchUpYielded, Component: "cluster", Marks: "a manual run made up for a catch-up"},
@@ -284,6 +286,10 @@ func (w *World) checkWorkProbes(x *orrerypb.ExecutionRecord) {
 
 // checkRepeatProbes is like checkWorkProbes, for work that runs again or is kept from that.
 func (w *World) checkRepeatProbes(x *orrerypb.ExecutionRecord) {
+	hasSucceeded := func(slot *orrerypb.SlotRecord) bool { return slot.Outcome == uint32(orrery.OutcomeSucceeded) }
+	if x.Repairs != 0 && x.Outcome == uint32(orrery.OutcomeCancelled) && slices.ContainsFunc(x.Slots, hasSucceeded) {
+		w.probe(probeRepairHalfDone)
+	}
 	if slices.ContainsFunc(x.Others, func(row *orrerypb.ItemRow) bool { return row.Root != 0 }) {
 		w.probe(probeItemElsewhere)
 		if x.Repairs != 0 && !x.FollowUp && !x.Marked && len(x.Slots) == 0 && x.Progress != nil {

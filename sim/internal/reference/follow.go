@@ -30,6 +30,15 @@ func (v *Version) followedAmong(ends []*Run) *Run {
 
 func (r *Run) followed() *Run { return r.Def.followedAmong(r.parents) }
 
+// itemSource returns the latest end of the parent whose items r takes, or nil. It is newer than the parent of r if a
+// repair was cancelled since, which does not satisfy the needs of r.
+func (r *Run) itemSource() *Run {
+	if r.followed() == nil {
+		return nil
+	}
+	return cmp.Or(r.Def.followedAmong(r.tree.handing), r.followed())
+}
+
 // handsItemsTo reports whether a run that has failed has items for a job all the same.
 func (r *Run) handsItemsTo(v *Version) bool {
 	return r.failed() && r.FansOut() && v.follows(r.Def.Name) && r.endedInThisRelease() &&
@@ -136,6 +145,9 @@ func (s *Scheduler) followUp(last *Run) {
 	followers := where(s.dependents, func(j *Job) bool { return j.follows(last.Job.Name) })
 	for _, j := range append([]*Job{last.Job}, followers...) {
 		for _, old := range where(last.tree.ended, func(o *Run) bool { return o.Job == j && o.needsFollowUp() }) {
+			if j.followedAmong(last.tree.handing).Outcome == Cancelled && !s.CoarseWork {
+				continue // nothing runs until the next repair
+			}
 			s.promote(j) // what is queued comes first
 			s.admit(s.replace(old, Repair{FollowUp: true}))
 		}

@@ -41,7 +41,7 @@ func (r *Run) items() (all []Item, aside []*Part, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	switch parent := r.followed(); {
+	switch parent := r.itemSource(); {
 	case r.repairsItems() && r.repair.Items != nil:
 		all, aside = r.again, r.aside
 	case r.repairsItems():
@@ -176,7 +176,7 @@ func (r *Run) addParts(members []string) {
 		if i < len(items) {
 			p.Item = items[i]
 		}
-		if parent := r.followed(); parent != nil {
+		if parent := r.itemSource(); parent != nil {
 			p.source = parent.rowOf(p.Item)
 		}
 	}

@@ -16,7 +16,7 @@ func (r *Run) parentMembers() []string {
 	if r.followsMembers() {
 		items, _, _ := r.items()
 		for _, item := range items {
-			rows = append(rows, r.followed().rowOf(item))
+			rows = append(rows, r.itemSource().rowOf(item))
 		}
 	} else if parents := r.parentsNamed(r.Def.MemberOf); parents != nil && !parents[0].Def.Elsewhere {
 		rows = parents[0].rows()

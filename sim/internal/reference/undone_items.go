@@ -136,7 +136,7 @@ func (s *Scheduler) awaitsOtherChain(r *Run) bool {
 	if r.redoes || r.backfill != nil || !r.hasItems() || r.followed() == nil {
 		return false
 	}
-	return slices.ContainsFunc(r.followed().rows(), func(p *Part) bool {
+	return slices.ContainsFunc(r.itemSource().rows(), func(p *Part) bool {
 		isThere := func(o *Run) bool { return o.fills() && o.tree == p.Run.tree }
 		isComing := func(f *Follow) bool { return f.Job == r.Job && f.Parents[0].tree == p.Run.tree }
 		return p.isFromOutside(r.tree) &&

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -51,12 +52,16 @@ func NextToFollowUp(tx *txn.Tx, tree *orrerypb.TreeRecord, ended *txn.Execution)
 }
 
 // needsFollowUp reports whether the parent has settled some of the items that the closed execution x awaits. An
-// execution that a user has cancelled, or that stop_after has stopped, gets no follow-up: a user must retry it.
+// execution that a user has cancelled, or that stop_after has stopped, gets no follow-up: a user must retry it. A cancel
+// of the parent's repair stops the chain too, until the next repair.
 func needsFollowUp(tx *txn.Tx, tree *orrerypb.TreeRecord, x *txn.Execution) bool {
 	if x.Progress.GetAwaited() == 0 || x.Progress.Stopped || !facts.IsFailure(x.Outcome) {
 		return false
 	}
 	awaited, parent := StillAwaited(tx, tree, x, x.Others)
+	if parent.GetOutcome() == uint32(orrery.OutcomeCancelled) && tx.Has(feature.Work) {
+		return false
+	}
 	return parent != nil && len(awaited) < int(x.Progress.Awaited)
 }
 
