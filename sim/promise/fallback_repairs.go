@@ -32,7 +32,7 @@ func repairsOnlyFailures(t *checker) {
 			t.checkWithdrawn(x)
 		case x.redoes: // it runs everywhere again
 		case x.marked == nil && len(old.chosen) > 1 && !old.hasItems() && !x.hasItems(): // eachItemOnce checks items
-			fault = x.memberFault()
+			fault = x.memberFault(t.ledger().executions)
 		}
 		repaired[old] = x
 		if fault != "" {
@@ -45,7 +45,8 @@ func repairsOnlyFailures(t *checker) {
 }
 
 // memberFault compares the members of a repair with those on which the former execution did not succeed.
-func (x *execution) memberFault() string {
+// all has the executions of the history.
+func (x *execution) memberFault(all []*execution) string {
 	for slot, last := 0, x.repairs.lastAttempts(); slot < len(x.repairs.chosen); slot++ {
 		a := last[slot]
 		if a == nil {
@@ -57,11 +58,21 @@ func (x *execution) memberFault() string {
 			return b.member == a.member && b.outcome != orrery.OutcomeSucceeded
 		}) {
 			return "but ran on " + a.member + ", where that had succeeded"
-		} else if !succeeded && !again && x.outcome == orrery.OutcomeSucceeded {
+		} else if !succeeded && !again && x.outcome == orrery.OutcomeSucceeded && !x.isSparedOn(a.member, all) {
 			return "and succeeded without running on " + a.member
 		}
 	}
 	return ""
+}
+
+// isSparedOn reports whether another chain of the date has succeeded on a member between the ends of the repair x and of
+// the execution that it repairs.
+func (x *execution) isSparedOn(member string, all []*execution) bool {
+	isSuccess := func(a *attempt) bool { return a.member == member && a.outcome == orrery.OutcomeSucceeded }
+	return slices.ContainsFunc(all, func(o *execution) bool {
+		return o.job == x.job && o.date == x.date && o.root != x.root &&
+			x.repairs.closed.before(o.closed) && o.closed.before(x.closed) && slices.ContainsFunc(o.attempts, isSuccess)
+	})
 }
 
 // asOf returns an execution with the end that it had at a point, or got next.

@@ -22,6 +22,6 @@
 //
 // The package assigns these fields of ExecutionRecord, in stored records or in copies:
 //
-//	Aside ByMember Cancelling Carried ClosedIndex ClosedNs FormerOutcome HandOver Outcome
-//	Reason RepairedBy Rerun StartedNs TookNs UnderQuota
+//	Aside Cancelling ClosedIndex ClosedNs FormerOutcome HandOver Outcome Reason RepairedBy
+//	Rerun StartedNs TookNs UnderQuota
 package runs
