@@ -160,9 +160,12 @@ func (l *archiveLife) runSome(history int) (runs []*realRun) {
 	job := shell(name, "@manually", "echo $ORRERY_EXECUTION >> "+ledger)
 	job["scope"] = teamOfJob(name)
 	job["history"] = history
-	l.agent.must("PUT", "/v1/jobs/"+name, job)
 	for range 1 + l.random.IntN(3) {
-		run := &realRun{job: name, after: time.Now()}
+		// The stamp of an edit is in the cluster's time, which can be some milliseconds behind this machine's.
+		var edited api.Job
+		job["description"] = fmt.Sprint("run ", len(l.runs))
+		l.must(json.Unmarshal([]byte(l.agent.must("PUT", "/v1/jobs/"+name, job)), &edited))
+		run := &realRun{job: name, after: edited.UpdatedAt}
 		l.agent.must("POST", "/v1/jobs/"+name+"/run", map[string]any{})
 		run.before = time.Now()
 		l.agent.until("the end of the run", func() bool {
