@@ -36,16 +36,23 @@ func Start(t *testing.T) (url string, restart func()) {
 		cmd.Dir = dir
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 		cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+		cmd.Stdout = t.Output()
+		cmd.Stderr = cmd.Stdout
+		cmd.WaitDelay = time.Minute // in case a child keeps the output open
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
+		exited := make(chan struct{})
+		go func() {
+			_ = cmd.Wait()
+			close(exited)
+		}()
 		stop = func() {
 			_ = cmd.Process.Signal(syscall.SIGTERM)
-			awaitPort(t, port, false)
-			_ = cmd.Wait()
+			<-exited
 		}
 		t.Cleanup(stop)
-		awaitPort(t, port, true)
+		awaitPort(t, port, exited)
 		return stop
 	}
 	start(names, "epmd", "-address", "127.0.0.1", "-port", names) // the server would start one that outlives it
@@ -53,12 +60,15 @@ func Start(t *testing.T) (url string, restart func()) {
 	return "amqp://guest:guest@127.0.0.1:" + port + "/", func() { stop(); stop = start(port, program) }
 }
 
-// awaitPort waits until a port is open, or closed. The limit is generous, for a busy machine.
-func awaitPort(t *testing.T, port string, open bool) {
+// awaitPort waits until a port is open, and fails if its program exits first. It sets no time limit: on a busy machine,
+// the server needs minutes to start.
+func awaitPort(t *testing.T, port string, exited <-chan struct{}) {
 	t.Helper()
-	for end := time.Now().Add(3 * time.Minute); accepts(port) != open; time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("port %s: timed out waiting for open to be %t", port, open)
+	for !accepts(port) {
+		select {
+		case <-exited:
+			t.Fatalf("the program has exited before it listened on port %s", port)
+		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }
