@@ -124,6 +124,14 @@ func (r *Run) handed(path string) (value string) {
 func (s *Scheduler) handDown(r *Run) {
 	t := r.tree
 	replaces := r.Cause == Repaired || r.former != Open
+	var unstarted []*Run
+	if replaces {
+		unstarted = where(s.open, func(o *Run) bool { return o.tree == t && o.Phase < Started })
+	}
+	formerHomes := map[*Run][]string{}
+	for _, waiting := range unstarted {
+		formerHomes[waiting] = waiting.homes(nil)
+	}
 	t.handing = where(t.handing, func(o *Run) bool { return o.Job != r.Job })
 	if replaces {
 		t.handing = where(t.handing, func(o *Run) bool { return o.Def.Name != r.Def.Name })
@@ -149,17 +157,14 @@ func (s *Scheduler) handDown(r *Run) {
 	} else if r.sharedValues() != nil {
 		t.corrections = append(t.corrections, r)
 	}
-	if replaces {
-		for _, waiting := range where(s.open, func(o *Run) bool { return o.tree == t && o.Phase < Started }) {
-			homes := waiting.homes(nil)
-			s.refreshValues(waiting)
-			if !slices.Equal(homes, waiting.homes(nil)) { // it begins to wait for other members
-				waiting.ready = s.Now
-			}
-			if waiting.Job.Approval.Required && waiting.Phase != Waiting && !s.recalling {
-				s.hold(waiting)
-				s.toSettle = append(s.toSettle, waiting.Job)
-			}
+	for _, waiting := range unstarted {
+		s.refreshValues(waiting)
+		if !slices.Equal(formerHomes[waiting], waiting.homes(nil)) { // it begins to wait for other members
+			waiting.ready = s.Now
+		}
+		if waiting.Job.Approval.Required && waiting.Phase != Waiting && !s.recalling {
+			s.hold(waiting)
+			s.toSettle = append(s.toSettle, waiting.Job)
 		}
 	}
 }
