@@ -99,19 +99,21 @@ func testPodSurvives(_ *testing.T, m *podMember) {
 
 // A result survives the pod's deletion and the attempt's timeout, which holds without a member.
 func testPodEndsUnwatched(t *testing.T, m *podMember) {
-	m.begin(m.order(1, awaitFile+"echo n=1 >$ORRERY_RESULTS", "timeout", "25s"))
-	m.begin(m.order(2, awaitFile+"exit 5"))
+	m.begin(m.order(1, awaitFile+"exit 5"))
+	// These two start together. On a busy node, one start after the other would use up the first one's timeout.
+	m.Start(m.order(2, awaitFile+"echo n=1 >$ORRERY_RESULTS", "timeout", "25s"))
 	m.begin(m.order(3, "echo begun; sleep 1000", "timeout", "25s"))
+	m.waitOutput(2, "begun\n")
 	m.crash()
 	m.unblock()
 	m.awaitEnded()
-	m.ns.Delete(m.ns.Pods()[1].Name)
+	m.ns.Delete(m.ns.Pods()[0].Name)
 	m.ns.Revoke("get", "pods/log")
 	m.boot()
-	if r := m.expect(1, ""); r.Results["n"] != "1" {
+	if r := m.expect(2, ""); r.Results["n"] != "1" {
 		t.Errorf("results: %v", r.Results)
 	}
-	if r := m.expect(2, orrery.ReasonExit, "exit status 5", "the output may be incomplete"); !r.Truncated {
+	if r := m.expect(1, orrery.ReasonExit, "exit status 5", "the output may be incomplete"); !r.Truncated {
 		t.Error("the output counts as whole")
 	}
 	m.expect(3, orrery.ReasonTimeout, "timeout of 25s")
