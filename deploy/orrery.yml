@@ -1,7 +1,7 @@
 # /etc/orrery/orrery.yml: all keys, with their defaults. Each is also a flag (--rpc-port) and a variable
 # (ORRERY_RPC_PORT); flags override variables, which override this file. SIGHUP applies changes of keys marked (reloadable).
 
-# run a temporary single-server cluster on loopback, for trying Orrery; its data is deleted when it stops, unless data-dir is set
+# run a temporary single-server cluster on loopback, for trying Orrery; its jobs and history are lost when it stops, even with data-dir
 #dev: false
 
 # make this member a server, which votes, stores the cluster's state and can become the leader; otherwise it is a worker, which only runs jobs

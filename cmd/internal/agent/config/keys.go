@@ -79,7 +79,7 @@ var keys = []key{
 		name: "dev",
 		kind: kindBool,
 		help: "run a temporary single-server cluster on loopback, for trying Orrery; " +
-			"its data is deleted when it stops, unless data-dir is set",
+			"its jobs and history are lost when it stops, even with data-dir",
 	},
 	{
 		name: "server",
