@@ -28,7 +28,7 @@ func (j *judge) checkRecalled(r *reference.Run, e *orrerypb.Event) {
 func (j *judge) checkFollowUps(c *promise.Commit) {
 	for _, e := range c.Events {
 		if r := j.runs[e.GetExecution()]; r != nil && e.GetKind() == "execution_closed" {
-			for _, left := range r.MissingFollowUps() {
+			for _, left := range j.ref.MissingFollowUps(r) {
 				j.breach("%s never got the items that had succeeded late", j.name(left).under(scenario.ItemsGoOn))
 			}
 		}

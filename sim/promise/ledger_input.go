@@ -171,7 +171,7 @@ func (u *undone) mayEndByInput(x *execution, byHand bool) bool {
 		return false
 	}
 	hasChosenMembers := old.named != nil && !old.hasItems() // they are its rows even before an attempt
-	if x.fansOut() && old.fansOut() && x.assigned && (old.hasRows() || hasChosenMembers) {
+	if x.fansOut() && old.fansOut() && (x.assigned || x.marked != nil) && (old.hasRows() || hasChosenMembers) {
 		hasSameList := x.task == u.task && x.version == old.version && x.version.def.Each.From == "" && x.hasItems()
 		return !hasSameList || x.outcome != orrery.OutcomeSucceeded || (x.formerEnds != nil && x.id < old.id)
 	}

@@ -242,7 +242,9 @@ func (j *job) succeededOn(date orrery.Date) bool {
 
 // wasDropped reports whether an execution has ended early, and its work is still owed.
 func (r *reader) wasDropped(x *execution) bool {
-	if !x.owed || (x.task == task{day: x.day} && !x.ownDate && x.job.succeededOn(x.day)) {
+	isHalfRedone := x.redoes && !x.keepsFormerEnd()
+	isDone := x.task == task{day: x.day} && !x.ownDate && x.job.succeededOn(x.day) && !isHalfRedone
+	if !x.owed || isDone {
 		return false
 	}
 	return !r.isLetGo(x)

@@ -34,6 +34,7 @@ type Part struct {
 	reason                     string
 
 	standing  standing
+	marker    *Run          // the repair with which a person has marked it as done
 	taker     *Run          // it does the same work, so the part gets no further attempt
 	source    *Part         // its row in the run that its own follows; nil: that follows none
 	cancelled time.Duration // when a person cancelled it alone; 0: nobody has

@@ -98,6 +98,20 @@ func (r *Run) takeAvailable(rows []*Part, parent *Run) (items []Item, rest []*Pa
 	return items, rest
 }
 
+// takeAgain returns the items that a repair runs again, and adds the others to the rows aside. It must await those whose
+// success a redo of its parent has taken back. parent may be nil.
+func (r *Run) takeAgain(aside []*Part, parent *Run) (items []Item, rest []*Part) {
+	rest = slices.Clone(aside)
+	for _, item := range r.again {
+		if source := parent.rowOf(item); source.name() == item.Text && item.Text != "" && !source.settled() {
+			rest = append(rest, &Part{Item: item, standing: awaited})
+		} else {
+			items = append(items, item)
+		}
+	}
+	return items, rest
+}
+
 // passedElsewhere returns the success of the job of r for an item, in the other chain in which its parent has done the
 // row source. It returns nil if there is none.
 func (r *Run) passedElsewhere(item Item, source *Part) *Part {
@@ -144,7 +158,7 @@ func (r *Run) setAside(rows []*Part) {
 func (s *Scheduler) followUp(last *Run) {
 	followers := where(s.dependents, func(j *Job) bool { return j.follows(last.Job.Name) })
 	for _, j := range append([]*Job{last.Job}, followers...) {
-		for _, old := range where(last.tree.ended, func(o *Run) bool { return o.Job == j && o.needsFollowUp() }) {
+		for _, old := range where(last.tree.ended, func(o *Run) bool { return o.Job == j && s.needsFollowUp(o) }) {
 			if j.followedAmong(last.tree.handing).Outcome == Cancelled && !s.CoarseWork {
 				continue // nothing runs until the next repair
 			}
@@ -154,14 +168,25 @@ func (s *Scheduler) followUp(last *Run) {
 	}
 }
 
-func (r *Run) needsFollowUp() bool {
+// needsFollowUp reports whether a run that has ended awaits an item which its parent has settled since. After a redo of
+// an earlier job it needs none, because its job runs anew.
+func (s *Scheduler) needsFollowUp(r *Run) bool {
 	parent := r.Job.followedAmong(r.tree.handing)
 	began := len(r.Parts) > 0 || r.Reason == "incomplete"
 	halted := r.halted || (len(r.Parts) > 0 && r.hasFailedEnough())
 	return began && r.failed() && !halted && !r.adopted && !r.Job.deleted &&
 		slices.ContainsFunc(r.aside, func(p *Part) bool {
 			return p.standing == awaited && parent.rowOf(p.Item).settled()
-		})
+		}) &&
+		!s.isRedoneSince(r.original())
+}
+
+// original returns the run with which the repairs that lead to r began, or r itself.
+func (r *Run) original() *Run {
+	for r.repairs != nil {
+		r = r.repairs
+	}
+	return r
 }
 
 // leaveArrivals makes the items of a follow-up that never began wait for a retry.

@@ -43,10 +43,11 @@ func (r *Run) items() (all []Item, aside []*Part, err error) {
 	}
 	switch parent := r.itemSource(); {
 	case r.repairsItems() && r.repair.Items != nil:
-		all, aside = r.again, r.aside
+		all, aside = r.takeAgain(r.aside, parent)
 	case r.repairsItems():
-		all, aside = r.takeAvailable(r.aside, parent)
-		all = append(all, r.again...)
+		arrived, rest := r.takeAvailable(r.aside, parent)
+		all, aside = r.takeAgain(rest, parent)
+		all = append(all, arrived...)
 		slices.SortFunc(all, func(a, b Item) int { return a.Index - b.Index })
 	case parent != nil:
 		all, aside = r.takeAvailable(parent.awaitedRows(), parent)

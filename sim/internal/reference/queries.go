@@ -23,9 +23,9 @@ func (r *Run) HasItemsLeft() bool {
 }
 
 // MissingFollowUps returns the runs that the end of r should have repaired, for the items that it has settled.
-func (r *Run) MissingFollowUps() []*Run {
+func (s *Scheduler) MissingFollowUps(r *Run) []*Run {
 	return where(r.tree.ended, func(o *Run) bool {
-		return !r.completes && (o == r || o.Job.follows(r.Job.Name)) && o.needsFollowUp()
+		return !r.completes && (o == r || o.Job.follows(r.Job.Name)) && s.needsFollowUp(o)
 	})
 }
 

@@ -14,9 +14,6 @@ import (
 
 // checkRedo answers the request to run a success again.
 func (s *Scheduler) checkRedo(r *Run, how Repair) error {
-	supersedes := func(o *Run) bool {
-		return o.tree == r.tree && o.redoes && !o.keepsFormerEnd() && s.runsAfter(r.Job, o.Job)
-	}
 	switch {
 	case how.Done, how.Items != nil, r.Outcome != Succeeded:
 		return errors.New("only a whole success can be redone")
@@ -24,12 +21,20 @@ func (s *Scheduler) checkRedo(r *Run, how Repair) error {
 		return errElsewhere
 	case cmp.Or(s.latestIn(r.tree, r.Job), r).number > r.number:
 		return errors.New("another run has taken its place")
-	case slices.ContainsFunc(s.Runs[r.number+1:], supersedes):
+	case s.isRedoneSince(r):
 		return errors.New("a job before it was redone since")
 	case s.isOpen(r.tree):
 		return errors.New("its chain has not ended")
 	}
 	return nil
+}
+
+// isRedoneSince reports whether a job before that of r has been redone in its chain since r was created.
+func (s *Scheduler) isRedoneSince(r *Run) bool {
+	return slices.ContainsFunc(s.Runs[r.number+1:], func(o *Run) bool {
+		hasRedone := o.redoes && o.Phase == Closed && !o.keepsFormerEnd()
+		return hasRedone && o.tree == r.tree && o.Job != r.Job && s.runsAfter(r.Job, o.Job)
+	})
 }
 
 // hasRunAfterRedo reports whether the job of an unrepaired failure has succeeded or failed anew in its chain.

@@ -35,10 +35,14 @@ func (s *Scheduler) Repair(r *Run, how Repair) {
 	var repairs []*Run
 	var jobs []*Job
 	for _, old := range broken {
+		done := old.elsewhere
 		if !how.Done && how.Items == nil && (undone{run: old}).leftRows() == nil {
 			old.elsewhere = nil // the retry can only be meant to run them again
 		}
 		repairs, jobs = append(repairs, s.replace(old, how)), append(jobs, old.Job)
+		if how.Values == nil {
+			old.elsewhere = done // they stay done if the retry does not succeed
+		}
 	}
 	for _, repair := range repairs {
 		if how.Done {
@@ -149,7 +153,7 @@ func (r *Run) takeRows(rows []*Part) {
 		case how.Skip:
 			r.aside = append(r.aside, &Part{Item: p.Item, Member: p.Member, standing: letGo})
 		case how.Done:
-			r.carried = append(r.carried, p.markedDone(how.Values))
+			r.carried = append(r.carried, p.markedBy(r, how.Values))
 		default:
 			r.again = append(r.again, p.Item)
 			if p.key == "" {

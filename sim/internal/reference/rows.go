@@ -34,7 +34,7 @@ func (r *Run) rows() []*Part {
 		all = r.marks.currentRows()
 		for i, p := range all {
 			if !p.settled() && (p.standing != away || r.completes) {
-				all[i] = p.markedDone(r.results)
+				all[i] = p.markedBy(r, r.results)
 			}
 		}
 	} else if len(r.Parts) == 0 {
@@ -61,6 +61,13 @@ func (p *Part) markedDone(results map[string]string) *Part {
 		Item: p.Item, Member: p.Member, N: p.N, outcome: Succeeded,
 		result: Result{Exit: p.result.Exit, Results: merged(p.result.Results, results)},
 	}
+}
+
+// markedBy is markedDone for the repair with which a person marks a row.
+func (p *Part) markedBy(repair *Run, results map[string]string) *Part {
+	marked := p.markedDone(results)
+	marked.marker = repair
+	return marked
 }
 
 // totalOf returns the length of the list that some rows belong to.

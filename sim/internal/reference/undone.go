@@ -118,7 +118,8 @@ func (r *Run) bootedMember() string {
 
 // wasDropped reports whether a run has ended early, and its work is still owed.
 func (s *Scheduler) wasDropped(r *Run) bool {
-	isDone := !r.isOwn() && r.due == 0 && r.Job.hasDone(r.Date)
+	isHalfRedone := r.redoes && !r.keepsFormerEnd()
+	isDone := !r.isOwn() && r.due == 0 && r.Job.hasDone(r.Date) && !isHalfRedone
 	return r.owed && !isDone && !s.isLetGo(r)
 }
 

@@ -35,6 +35,11 @@ func (r *Run) shortenRepair(item Item) {
 	if repair == nil || repair.Phase >= Started || repair.redoes {
 		return
 	}
+	isAwaited := func(p *Part) bool { return p.Index == item.Index && p.standing == awaited }
+	if i := slices.IndexFunc(repair.aside, isAwaited); i >= 0 {
+		repair.aside = without(repair.aside, repair.aside[i])
+		repair.carried = append(repair.carried, r.elsewhere[item.Index])
+	}
 	if left := where(repair.again, func(o Item) bool { return o.Index != item.Index }); len(left) < len(repair.again) {
 		repair.again = left
 		done := r.elsewhere[item.Index]
@@ -44,14 +49,14 @@ func (r *Run) shortenRepair(item Item) {
 	}
 }
 
-// noteDoneMeanwhile notes in a repair that has just ended which of its items other chains have done while it was open.
+// noteDoneMeanwhile notes in a repair that has just ended which of its remaining items other chains have done.
 func (r *Run) noteDoneMeanwhile() {
 	if r.repairs == nil || r.redoes {
 		return
 	}
 	for _, p := range r.currentRows() {
 		done := r.repairs.elsewhere[p.Index]
-		if done != nil && done.name() == p.name() && p.standing == ordinary && !p.succeeded() {
+		if done != nil && done.name() == p.name() && p.standing != away && !p.settled() {
 			r.noteDoneElsewhere(p.Item, done, done.result)
 		}
 	}
@@ -71,9 +76,24 @@ func (r *Run) rowNamed(name string) *Part {
 	return nil
 }
 
-// successNamed returns a part of a run that has succeeded for an item or member, or nil. A list may have an item twice.
+// successNamed returns a part of a run that has succeeded for an item or member, or a row that the run has marked as
+// done. It returns nil if there is none. A list may have an item twice.
 func (r *Run) successNamed(name string) *Part {
-	return cmp.Or(where(r.Parts, func(p *Part) bool { return p.name() == name && p.succeeded() })...)
+	own := slices.Concat(r.Parts, r.markedRows())
+	return cmp.Or(where(own, func(p *Part) bool { return p.name() == name && p.succeeded() })...)
+}
+
+// markedRows returns the rows that a run has marked as done, as if they were its parts.
+func (r *Run) markedRows() (marked []*Part) {
+	if !r.repair.Done {
+		return nil
+	}
+	for _, p := range where(r.rows(), func(p *Part) bool { return p.marker == r }) {
+		row := *p
+		row.Run = r
+		marked = append(marked, &row)
+	}
+	return marked
 }
 
 // hasAll reports whether a run has a row for each of some others.
@@ -176,20 +196,41 @@ func (s *Scheduler) awaitsCollector(old *Run) bool {
 // settleItems notes which items of other runs a run that has just ended has done. It ends the undone work that has none
 // left, or whose items r now owes itself, and reports whether there was any.
 func (s *Scheduler) settleItems(r *Run) bool {
-	if !r.FansOut() || !slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.N > 0 }) {
+	hasStarted := slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.N > 0 })
+	if !r.FansOut() || (!hasStarted && r.markedRows() == nil) {
 		return false
 	}
-	for _, repair := range r.Job.open {
-		if repair.repairs != nil && repair.Phase < Started && !repair.redoes {
-			if u := undoneBy(repair.repairs); u.isComparableTo(r) { // listed or not
-				s.noteSuccesses(u, r)
-			}
+	for _, old := range s.awaitedRuns(r) {
+		if u := undoneBy(old); u.isComparableTo(r) { // listed or not
+			s.noteSuccesses(u, r)
 		}
 	}
 	t := &r.Job.trouble
 	before := len(t.undone)
 	t.undone = slices.DeleteFunc(t.undone, func(u undone) bool { return u.isComparableTo(r) && s.settleItemsOf(u, r) })
 	return len(t.undone) < before
+}
+
+// awaitedRuns returns the runs of the job of r whose items something waits for: a repair that has not begun, or undone
+// work of a following job in another chain.
+func (s *Scheduler) awaitedRuns(r *Run) (all []*Run) {
+	for _, repair := range r.Job.open {
+		if repair.repairs != nil && repair.Phase < Started && !repair.redoes {
+			all = append(all, repair.repairs)
+		}
+	}
+	for _, j := range where(s.dependents, func(j *Job) bool { return j.follows(r.Job.Name) }) {
+		for _, u := range j.trouble.undone {
+			awaits := slices.ContainsFunc(u.run.aside, func(p *Part) bool { return p.standing == awaited })
+			if !awaits || u.run.tree == r.tree {
+				continue
+			}
+			if parent := j.followedAmong(u.run.tree.handing); parent != nil && parent.Job == r.Job {
+				all = append(all, s.Runs[parent.number]) // parent is a copy from the time of its end
+			}
+		}
+	}
+	return all
 }
 
 // isComparableTo reports whether r may have done items of the undone work, other than as its repair.

@@ -248,7 +248,7 @@ func (r *Run) result(name string) string {
 		return parts[0].result.Results[name]
 	}
 	byMember := map[string]string{}
-	for _, p := range append(parts, r.aside...) {
+	for _, p := range r.rows() {
 		p = cmp.Or(r.elsewhere[p.Index], p)
 		if value, ok := p.result.Results[name]; ok {
 			byMember[cmp.Or(p.key, p.Member)] = value

@@ -53,7 +53,8 @@ func NextToFollowUp(tx *txn.Tx, tree *orrerypb.TreeRecord, ended *txn.Execution)
 
 // needsFollowUp reports whether the parent has settled some of the items that the closed execution x awaits. An
 // execution that a user has cancelled, or that stop_after has stopped, gets no follow-up: a user must retry it. A cancel
-// of the parent's repair stops the chain too, until the next repair.
+// of the parent's repair stops the chain too, until the next repair. Nor is there a follow-up once an earlier job has been
+// redone, because the job of x then runs anew for all items.
 func needsFollowUp(tx *txn.Tx, tree *orrerypb.TreeRecord, x *txn.Execution) bool {
 	if x.Progress.GetAwaited() == 0 || x.Progress.Stopped || !facts.IsFailure(x.Outcome) {
 		return false
@@ -62,7 +63,10 @@ func needsFollowUp(tx *txn.Tx, tree *orrerypb.TreeRecord, x *txn.Execution) bool
 	if parent.GetOutcome() == uint32(orrery.OutcomeCancelled) && tx.Has(feature.Work) {
 		return false
 	}
-	return parent != nil && len(awaited) < int(x.Progress.Awaited)
+	if parent == nil || len(awaited) >= int(x.Progress.Awaited) {
+		return false
+	}
+	return !tx.Has(feature.Redo) || latestRedoBefore(tx, tx.Job(x.Uid), x.Root) <= x.Parent
 }
 
 // StillAwaited filters rows, which are item rows of the closed execution x, down to the awaited items that the parent

@@ -51,23 +51,24 @@ func AwaitsOtherChain(tx *txn.Tx, x *txn.Execution) bool {
 }
 
 // ShortenRepair takes the items or members that other chains have done out of the repair of old, if that repair has no
-// slots yet. A repair that has nothing left still takes its turn, and then continues its chain.
+// slots yet. That includes the items that a follow-up takes from its parent. A repair that has nothing left still takes
+// its turn, and then continues its chain.
 func ShortenRepair(tx *txn.Tx, old *txn.Execution) {
 	x := tx.Execution(old.RepairedBy)
 	if x == nil || x.Closed() || facts.HasSlots(x.ExecutionRecord) || x.Redoes {
 		return
 	}
-	plan := ItemPlan{ByIndex: x.ByIndex, Others: x.Others}
+	plan := ItemPlan{ByIndex: x.ByIndex, Others: slices.Clone(x.Others)}
 	for _, done := range old.DoneElsewhere {
-		i := slices.IndexFunc(x.Rerun, func(item *orrerypb.Item) bool { return item.Index == done.Index })
-		if i < 0 {
+		isItem := func(item *orrerypb.Item) bool { return item.Index == done.Index }
+		if !slices.ContainsFunc(x.Rerun, isItem) && items.StateOf(RowAt(x.Others, done.Index)) != items.Awaited {
 			continue
 		}
 		plan.Others = slices.DeleteFunc(plan.Others, func(row *orrerypb.ItemRow) bool { return row.Index == done.Index })
 		item := &orrerypb.Item{Index: done.Index, Text: done.Text}
 		plan.carry(item, passedItem{done, old.Carried[items.Key(old.ExecutionRecord, done)]})
 		// An earlier repair may share the lists.
-		x.Rerun = slices.Concat(x.Rerun[:i], x.Rerun[i+1:])
+		x.Rerun = slices.DeleteFunc(slices.Clone(x.Rerun), isItem)
 		x.Members = slices.DeleteFunc(slices.Clone(x.Members), func(member string) bool { return member == done.Text })
 	}
 	items.Sort(plan.Others)

@@ -77,7 +77,20 @@ func awaitedParent(q txn.Query, x *orrerypb.ExecutionRecord) *orrerypb.Execution
 		load.Job(q.KV, parent.Uid).Deleted {
 		return nil
 	}
+	if parent.Dismissed && hasItemsFor(parent, x) { // no follow-up will come, so only a retry of x runs them
+		return nil
+	}
 	return parent
+}
+
+// hasItemsFor reports whether parent has done an item that x awaits, as a retry can before it is cancelled.
+func hasItemsFor(parent, x *orrerypb.ExecutionRecord) bool {
+	done := map[uint32]bool{}
+	for _, row := range items.Filter(items.Rows(parent), items.State.GoesOn) {
+		done[row.Index] = true
+	}
+	awaited := items.Filter(items.CurrentRows(x), items.Awaited.Is)
+	return slices.ContainsFunc(awaited, func(row *orrerypb.ItemRow) bool { return done[row.Index] })
 }
 
 // failedUpstream finds the failure that keeps the execution waiter waiting for the named jobs. It searches those jobs,

@@ -23,7 +23,8 @@ var formerDrops = []orrery.Reason{
 // isDropped reports whether an owed run was skipped or cancelled although its work is still wanted.
 func isDropped(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	isRegular := work.KeyOf(x) == work.Key{Date: x.Date} && !x.OwnDate
-	if !x.Owed || (isRegular && hasSucceededOn(j.JobState, x.Date)) {
+	isDone := isRegular && hasSucceededOn(j.JobState, x.Date) && !isHalfRedone(x)
+	if !x.Owed || isDone {
 		return false
 	}
 	if !tx.Has(feature.DroppedWork) && !slices.Contains(formerDrops, orrery.Reason(x.Reason)) {
@@ -31,6 +32,9 @@ func isDropped(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	}
 	return !isLetGo(tx, j, x)
 }
+
+// isHalfRedone reports whether x is a redo that has started. The success that it replaces no longer counts.
+func isHalfRedone(x *txn.Execution) bool { return x.Redoes && work.HasStarted(x.ExecutionRecord) }
 
 // isLetGo reports whether the reason for which an owed run was skipped or cancelled says that nobody wants its work.
 // Any reason that is not named here leaves the work undone.

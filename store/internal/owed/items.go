@@ -21,20 +21,24 @@ import (
 
 // The undone work of an execution with items is the items that it has left. Only an item's own success, or a person,
 // ends that. The success may come in another chain: o2 fails in the list [o1, o2], and succeeds in the next list,
-// [o2, o3]. The first execution then notes o2 in its field DoneElsewhere, so that no repair runs the item again.
+// [o2, o3]. The first execution then notes o2 in its field DoneElsewhere, so that no repair runs the item again. An item
+// that a person marks as done counts like a success.
 
 // settleItems compares the items of the closed execution x with those that other executions have left on the same
 // date, and removes the records that have nothing left.
 func settleItems(tx *txn.Tx, j *txn.Job, x *txn.Execution, settled *Settled) {
-	if j.Undone+j.Open == 0 || !tx.Has(feature.Work) || x.Progress.GetStarted() == 0 {
+	if !tx.Has(feature.Work) || (x.Progress.GetStarted() == 0 && !marksItems(x)) {
+		return
+	}
+	listed, awaited := recordsOnDate(tx, j, x), awaitedExecutions(tx, j, x)
+	if len(listed)+len(awaited) == 0 {
 		return
 	}
 	ran := newItemRun(x)
-	// An execution whose repair waits may have no record: a newer failure of the same work replaces it.
-	for _, old := range awaitingRepair(tx, j, x) {
+	for _, old := range awaited {
 		ran.noteSuccessesIn(tx, old, sharesItems(x, old, newRecord(tx, j, old), isAskedFor(tx, x)), settled)
 	}
-	for _, u := range recordsOnDate(tx, j, x) {
+	for _, u := range listed {
 		old := tx.Execution(u.Execution)
 		if old == nil || !old.Closed() || continuesWork(x, u) || !haveLikeItems(old, x) {
 			continue
@@ -51,11 +55,18 @@ func settleItems(tx *txn.Tx, j *txn.Job, x *txn.Execution, settled *Settled) {
 	}
 }
 
+// marksItems reports whether x is the repair with which a person has marked some items as done.
+func marksItems(x *txn.Execution) bool {
+	return slices.ContainsFunc(x.Others, func(row *orrerypb.ItemRow) bool {
+		return items.StateOf(row) == items.Done && row.Execution == x.Id
+	})
+}
+
 // itemRun has the items of a closed execution, by their texts.
 type itemRun struct {
 	x         *txn.Execution
 	rows      map[string]*orrerypb.ItemRow
-	succeeded map[string]*orrerypb.ItemRow // those that x itself has run with success
+	succeeded map[string]*orrerypb.ItemRow // those that x itself has run with success, or marked as done
 	results   map[string]*orrerypb.Values  // by [items.Key]
 }
 
@@ -68,7 +79,7 @@ func newItemRun(x *txn.Execution) itemRun {
 	}
 	for _, row := range items.Rows(x.ExecutionRecord) {
 		r.rows[row.Text] = row
-		if items.StateOf(row) == items.Succeeded && row.Execution == x.Id {
+		if items.StateOf(row).GoesOn() && row.Execution == x.Id {
 			row.Root = x.Root
 			r.succeeded[row.Text] = row
 		}
@@ -122,21 +133,45 @@ func recordsOnDate(tx *txn.Tx, j *txn.Job, x *txn.Execution) []*orrerypb.Undone 
 	return all
 }
 
-// awaitingRepair returns the closed executions for the date of x that have items like those of x, and whose repairs
-// have no slots yet.
-func awaitingRepair(tx *txn.Tx, j *txn.Job, x *txn.Execution) (all []*txn.Execution) {
+// awaitedExecutions returns the closed executions of j for the date of x whose items something still waits for: a repair
+// that has no slots yet, or a job that follows the items. Such an execution may have no undone record, because a newer
+// failure of the same work replaces it. Only executions with items like those of x count.
+func awaitedExecutions(tx *txn.Tx, j *txn.Job, x *txn.Execution) (all []*txn.Execution) {
+	ids := slices.Concat(originalsOfWaitingRepairs(tx, j, x.Date), parentsOfIncomplete(tx, j, x))
+	slices.Sort(ids)
 	isBooking := facts.BookingKeyOf(x.ExecutionRecord) != "" // which is only the same work as itself
-	for _, id := range firstOpenIDs(tx.KV, j.Uid) {
-		repair := ExecutionRecord(tx, id)
-		if repair.GetRepairs() == 0 || repair.Redoes || repair.Date != x.Date || facts.HasSlots(repair) {
-			continue
-		}
-		old := tx.Execution(repair.Repairs)
-		if old != nil && old.Closed() && haveLikeItems(old, x) && (!isBooking || old.Subject == x.Subject) {
+	for _, id := range slices.Compact(ids) {
+		old := tx.Execution(id)
+		if old != nil && old.Uid == j.Uid && old.Closed() && haveLikeItems(old, x) && (!isBooking || old.Subject == x.Subject) {
 			all = append(all, old)
 		}
 	}
 	return all
+}
+
+// originalsOfWaitingRepairs returns the ids of a job's executions for a date whose repairs have no slots yet.
+func originalsOfWaitingRepairs(tx *txn.Tx, j *txn.Job, date int32) (ids []uint64) {
+	for _, id := range firstOpenIDs(tx.KV, j.Uid) {
+		repair := ExecutionRecord(tx, id)
+		if repair.GetRepairs() != 0 && !repair.Redoes && repair.Date == date && !facts.HasSlots(repair) {
+			ids = append(ids, repair.Repairs)
+		}
+	}
+	return ids
+}
+
+// parentsOfIncomplete returns the ids of the executions of j, in other chains than that of x, from which the listed work
+// of a following job lacks items. That work is for the date of x.
+func parentsOfIncomplete(tx *txn.Tx, j *txn.Job, x *txn.Execution) (ids []uint64) {
+	for _, uid := range FollowersOf(tx, j) {
+		for _, u := range recordsOnDate(tx, tx.Job(uid), x) {
+			child := ExecutionRecord(tx, u.Execution)
+			if child.GetProgress().GetAwaited() > 0 && child.Root != x.Root {
+				ids = append(ids, facts.ParentNamed(load.BriefTree(tx.KV, child.Root).GetEnded(), j.Name).GetExecution())
+			}
+		}
+	}
+	return ids
 }
 
 // haveLikeItems reports whether two executions both have items, or both have members, and belong to one scope.
@@ -226,14 +261,16 @@ func noteDoneElsewhere(old *txn.Execution, row, done *orrerypb.ItemRow, results 
 	}
 }
 
-// NoteDoneMeanwhile records in the closing repair x which of its items other chains have done while it was open. Those
-// have noted their successes in the execution that x repairs, since the undone record still named that one.
+// NoteDoneMeanwhile records in the closing repair x which of its remaining items other chains have done: while x was
+// open, or before, if a person has asked x to repeat them. Those chains have noted their successes in the execution that
+// x repairs.
 func NoteDoneMeanwhile(tx *txn.Tx, x *txn.Execution) {
 	old := ExecutionRecord(tx, x.Repairs)
 	if len(old.GetDoneElsewhere()) == 0 || x.Redoes || !tx.Has(feature.Work) {
 		return
 	}
-	for _, row := range items.Filter(items.CurrentRows(x.ExecutionRecord), items.State.Left) {
+	isOwed := func(s items.State) bool { return s.Left() || s == items.Awaited }
+	for _, row := range items.Filter(items.CurrentRows(x.ExecutionRecord), isOwed) {
 		isSame := func(done *orrerypb.ItemRow) bool { return done.Index == row.Index && done.Text == row.Text }
 		if i := slices.IndexFunc(old.DoneElsewhere, isSame); i >= 0 {
 			noteDoneElsewhere(x, row, old.DoneElsewhere[i], old.Carried[items.Key(old, row)])

@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/owed"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -66,10 +67,18 @@ func withoutRefused(
 	return allowed, first
 }
 
-// forgetIfAllDone lets the retry of old run the items that old has left, if other chains have done all of them. Such a
-// retry can only be meant to run them again.
-func forgetIfAllDone(old *txn.Execution) {
-	if owed.IsAllDoneElsewhere(old.ExecutionRecord) {
-		old.DoneElsewhere = nil
+// newRepair returns the repair of old for a command that names no items. If other chains have done all that old has
+// left, a retry can only be meant to run those items again, so it gets them. They stay done if that retry is cancelled or
+// fails, unless it was given other values.
+func newRepair(tx *txn.Tx, old *txn.Execution, command *orrerypb.Repair) *txn.Execution {
+	if command.Done || !owed.IsAllDoneElsewhere(old.ExecutionRecord) {
+		return chains.NewRepair(tx, old)
 	}
+	done := old.DoneElsewhere
+	old.DoneElsewhere = nil
+	x := chains.NewRepair(tx, old)
+	if command.Values == nil {
+		old.DoneElsewhere = done
+	}
+	return x
 }

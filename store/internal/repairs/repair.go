@@ -124,10 +124,7 @@ func repair(tx *txn.Tx, command *orrerypb.Repair) *orrerypb.Answer {
 	// Create all repairs before admitting any. A repair can close at once, and the tree must stay open until the last
 	// repair has ended.
 	for _, old := range broken {
-		if !command.Done {
-			forgetIfAllDone(old)
-		}
-		repairs = append(repairs, chains.NewRepair(tx, old))
+		repairs = append(repairs, newRepair(tx, old, command))
 	}
 	archiveRepaired(tx, x, command)
 	for i, repair := range repairs {
