@@ -15,7 +15,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
-// listAttention describes each concern by its job, its kind, the day of owed work, and the execution to repair.
+// listAttention describes each concern by its job, its kind, the day of owed work, and the execution to repair. That
+// is marked let-go if it is of another job, and nobody wants its work.
 func (s *script) listAttention(job string) (lines []string) {
 	request := &orrerypb.AttentionRequest{NowNs: ns(s.now), Job: job}
 	for _, c := range s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_Attention{Attention: request}}).Concerns {
@@ -28,7 +29,8 @@ func (s *script) listAttention(job string) (lines []string) {
 		if c.Undone.GetOwed() && c.Undone.Date != 0 {
 			add("day", uint64(c.Undone.Date-dateOf("1")+1))
 		}
-		add("retry", c.Broken)
+		isAwaitedInVain := c.Culprit != c.Job && work.StateOf(c.Standing) == work.LetGo
+		add(pick.If(isAwaitedInVain, "let-go", "retry"), c.Broken)
 		add("repairing", c.Repairing)
 		add("bookings", c.Bookings)
 		add("more", c.More)

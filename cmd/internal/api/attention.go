@@ -79,7 +79,7 @@ const (
 func (c Cure) String() string {
 	advice := c.Advice
 	if advice == "" && c.NewerSuccess != "" {
-		advice = "execution " + c.NewerSuccess + " has succeeded since, but for another date or other values; " +
+		advice = "execution " + c.NewerSuccess + " has succeeded since, but that does not count as the same work; " +
 			"if it has replaced this work, run orrery execution done " + c.Execution + ", which starts any later jobs; " +
 			"if this work is still needed"
 	}

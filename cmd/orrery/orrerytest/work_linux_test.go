@@ -197,7 +197,7 @@ var workStories = map[string]func(s session){
 		failed := s.latest("sum", "failed")
 		s.write("up", "")
 		s.do("job run sum --wait", "had rows=5, which a new run lacks")
-		s.do("job attention sum", "has succeeded since, but for another date or other values; .*if this work is still needed: orrery execution retry "+failed)
+		s.do("job attention sum", "has succeeded since, but that does not count as the same work; .*if this work is still needed: orrery execution retry "+failed)
 		s.do("job run sum --wait -p rows=5")
 		s.pipe("", "job retry sum", exit.Conflict)
 		s.untilFile("summed", "0", "5")

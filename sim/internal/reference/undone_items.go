@@ -112,12 +112,34 @@ func (u undone) sharesItems(r *Run) bool {
 	switch {
 	case r.does(old):
 		return true
-	case cmp.Or(old.due, r.due) != r.due, u.input != r.input(), slices.ContainsFunc(old.Def.Params, old.perItem):
+	case !r.mayStandFor(old), u.input != r.input(), old.takesItemResults():
 		return false
-	case old.subject == r.subject:
-		return r.isAskedFor() || !r.takesResult()
 	}
-	return r.isAskedFor() && (r.parents == nil || maps.Equal(r.inherited, old.inherited)) && old.tree.root.file == ""
+	return r.isAskedFor() || (old.subject == r.subject && !r.takesResult())
+}
+
+// mayStandFor reports whether r can do the work of old, if their values are equal.
+func (r *Run) mayStandFor(old *Run) bool {
+	hasSameRoot := (r.parents == nil || maps.Equal(r.inherited, old.inherited)) && old.tree.root.file == ""
+	return cmp.Or(old.due, r.due) == r.due && (old.subject == r.subject || hasSameRoot)
+}
+
+func (r *Run) takesItemResults() bool { return slices.ContainsFunc(r.Def.Params, r.perItem) }
+
+// sharesItem reports whether the row own of r is the same work as the row p of the undone work. Where each item has its
+// own values, those decide.
+func (u undone) sharesItem(r *Run, own, p *Part) bool {
+	old := u.run
+	if u.sharesItems(r) {
+		return true
+	}
+	areParts := slices.Contains(r.Parts, own) && slices.Contains(old.Parts, p)
+	if !areParts || !r.isAskedFor() || !old.takesItemResults() || !r.mayStandFor(old) {
+		return false
+	}
+	values, err := own.Values()
+	former, formerErr := p.Values()
+	return err == nil && formerErr == nil && maps.Equal(values, former)
 }
 
 // movedTo returns the chain in which the parent of a run has since done a row that the run only awaits, or nil.
@@ -181,13 +203,14 @@ func (s *Scheduler) noteMovedItems(r *Run) {
 	}
 }
 
-// awaitsCollector reports whether a run has done some items, and a job that needs all of them has not followed.
+// awaitsCollector reports whether a run has done some items, and a job that needs them has not followed.
 func (s *Scheduler) awaitsCollector(old *Run) bool {
 	needsAll := func(j *Job) bool {
 		needsSuccess := slices.ContainsFunc(j.Schedule.Needs, func(n scenario.Need) bool {
 			return n.Job == old.Job.Name && (n.On == scenario.OnSuccess || n.On == scenario.OnAlways)
 		})
-		return needsSuccess && !j.Disabled && !j.deleted && !j.over && !j.follows(old.Job.Name)
+		hasFollowed := j.follows(old.Job.Name) && old.Outcome != Cancelled
+		return needsSuccess && !j.Disabled && !j.deleted && !j.over && !hasFollowed
 	}
 	return old.Outcome != Succeeded && slices.ContainsFunc(old.rows(), (*Part).succeeded) &&
 		slices.ContainsFunc(s.dependents, needsAll)
@@ -240,26 +263,32 @@ func (u undone) isComparableTo(r *Run) bool {
 		old.hasItems() == r.hasItems() && (r.file == "" || old.subject == r.subject) && !u.continuedBy(r)
 }
 
-// noteSuccesses notes which items of the undone work r has done.
+// noteSuccesses notes which items of the undone work r has done. The latest success of an item counts.
 func (s *Scheduler) noteSuccesses(u undone, r *Run) {
-	old, isShared := u.run, u.sharesItems(r)
-	for _, p := range old.currentRows() {
+	old := u.run
+	for _, p := range old.rows() {
 		done := r.successNamed(p.name())
-		if p.settled() || done == nil || (!isShared && !s.areLinked(done, old, p)) {
+		if p.settled() || done == nil || (!u.sharesItem(r, done, p) && !s.areLinked(done, old, p)) {
 			continue
 		}
+		isFirst := old.elsewhere[p.Index] == nil
 		old.noteDoneElsewhere(p.Item, done, done.result)
-		old.shortenRepair(p.Item)
+		if isFirst {
+			old.shortenRepair(p.Item)
+		}
 	}
 }
 
 // settleItemsOf is settleItems for one piece of undone work. It reports whether that ends.
 func (s *Scheduler) settleItemsOf(u undone, r *Run) bool {
-	old, isShared := u.run, u.sharesItems(r)
+	old := u.run
 	s.noteSuccesses(u, r)
 	left := u.leftRows()
-	takesOver := isShared && r.failed() && r.chain != nil && r.tree.root.only == nil && r.hasAll(left) &&
-		!slices.ContainsFunc(left, func(p *Part) bool { return r.rowNamed(p.name()).settled() })
+	isNotOwed := func(p *Part) bool {
+		own := r.rowNamed(p.name())
+		return own == nil || own.settled() || !u.sharesItem(r, own, p)
+	}
+	takesOver := r.failed() && r.chain != nil && r.tree.root.only == nil && !slices.ContainsFunc(left, isNotOwed)
 	if (len(left) == 0 || takesOver) && (r.hasAll(old.rows()) || !s.awaitsCollector(old)) {
 		return true
 	}

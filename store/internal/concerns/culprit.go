@@ -24,6 +24,7 @@ import (
 // scope.
 func (in *inspection) blame(c *orrerypb.Concern, culprit *orrerypb.JobState, broken *orrerypb.ExecutionRecord) {
 	// An execution that only lacks items from its parent is not the cause, so follow the chain upwards.
+	first := broken
 	for range txn.MaxLinked {
 		awaited := awaitedParent(in.Query, broken)
 		if awaited == nil {
@@ -43,6 +44,11 @@ func (in *inspection) blame(c *orrerypb.Concern, culprit *orrerypb.JobState, bro
 	case broken.RepairedBy == 0:
 		c.Broken = broken.Id
 		c.Standing = in.standingOf(broken)
+		if broken != first && work.StateOf(c.Standing) == work.Done && !owed.IsAllDoneElsewhere(broken) {
+			// A newer execution has replaced broken, and the awaited items were skipped or dismissed there. A mark as done
+			// would start the later jobs for those.
+			c.Standing.State = string(work.LetGo)
+		}
 	case slices.Contains(load.OpenIDs(in.KV, culprit.Uid), broken.RepairedBy):
 		c.Repairing = broken.RepairedBy
 	}

@@ -1,7 +1,6 @@
 package owed
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 
@@ -10,7 +9,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/items"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
-	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
@@ -36,18 +34,18 @@ func settleItems(tx *txn.Tx, j *txn.Job, x *txn.Execution, settled *Settled) {
 	}
 	ran := newItemRun(x)
 	for _, old := range awaited {
-		ran.noteSuccessesIn(tx, old, sharesItems(x, old, newRecord(tx, j, old), isAskedFor(tx, x)), settled)
+		ran.noteSuccessesIn(tx, old, matchItems(tx, x, old, newRecord(tx, j, old)), settled)
 	}
 	for _, u := range listed {
 		old := tx.Execution(u.Execution)
 		if old == nil || !old.Closed() || continuesWork(x, u) || !haveLikeItems(old, x) {
 			continue
 		}
-		isSameWork := sharesItems(x, old, u, isAskedFor(tx, x))
+		isSameWork := matchItems(tx, x, old, u)
 		ran.noteSuccessesIn(tx, old, isSameWork, settled)
 		switch left := leftRows(old.ExecutionRecord, u); {
 		case !ran.hasWholeList(old) && awaitsCollector(tx, j, old):
-		case len(left) == 0, isSameWork && ran.owesAll(left):
+		case len(left) == 0, ran.owesAll(left, isSameWork):
 			settle(tx, j, x, u, settled)
 			continue
 		}
@@ -87,13 +85,13 @@ func newItemRun(x *txn.Execution) itemRun {
 	return r
 }
 
-// noteSuccessesIn records in old which of its unsettled items the run has done. Unless the two are the same work, only
-// linked items count.
-func (r itemRun) noteSuccessesIn(tx *txn.Tx, old *txn.Execution, isSameWork bool, settled *Settled) {
+// noteSuccessesIn records in old which of its unsettled items the run has done: those that are the same work, or linked.
+// The latest success of an item counts, because it may be the redo of a wrong one.
+func (r itemRun) noteSuccessesIn(tx *txn.Tx, old *txn.Execution, isSameWork itemMatch, settled *Settled) {
 	doneBefore := len(old.DoneElsewhere)
-	for _, row := range items.Filter(items.CurrentRows(old.ExecutionRecord), items.State.Unsettled) {
+	for _, row := range items.Filter(items.Rows(old.ExecutionRecord), items.State.Unsettled) {
 		done := r.succeeded[row.Text]
-		if done != nil && (isSameWork || areLinked(tx, r.x, old, done, row)) {
+		if done != nil && (isSameWork(done, row) || areLinked(tx, r.x, old, done, row)) {
 			noteDoneElsewhere(old, row, done, r.results[items.Key(r.x.ExecutionRecord, done)])
 			tx.SaveExecution(old)
 		}
@@ -111,9 +109,10 @@ func (r itemRun) hasWholeList(old *txn.Execution) bool {
 
 // owesAll reports whether the run has failed in a chain of its own, and has left all the given items too. Its record
 // then takes over, so that an order that fails in every list of a night is listed once.
-func (r itemRun) owesAll(left []*orrerypb.ItemRow) bool {
+func (r itemRun) owesAll(left []*orrerypb.ItemRow, isSameWork itemMatch) bool {
 	isNotOwed := func(row *orrerypb.ItemRow) bool {
-		return r.rows[row.Text] == nil || items.StateOf(r.rows[row.Text]).Settled()
+		own := r.rows[row.Text]
+		return own == nil || items.StateOf(own).Settled() || !isSameWork(own, row)
 	}
 	return facts.IsFailure(r.x.Outcome) && r.x.Origin != 0 && !r.x.PartOfList && !slices.ContainsFunc(left, isNotOwed)
 }
@@ -180,72 +179,11 @@ func haveLikeItems(old, x *txn.Execution) bool {
 		items.IsRoll(old.ExecutionRecord) == items.IsRoll(x.ExecutionRecord)
 }
 
-// sharesItems reports whether an item of x is the same work as the item of that name in old, which has left the record
-// u. Either the key of x covers that of old, or the commands see the same values. byHand says that a person has started
-// the chain of x.
-func sharesItems(x, old *txn.Execution, u *orrerypb.Undone, byHand bool) bool {
-	input := inputOf(x)
-	switch {
-	case work.KeyOf(x).Covers(work.KeyOf(old)):
-		return true
-	case old.Date != x.Date, old.Occurrence != 0 && old.Occurrence != x.Occurrence, input != u.Input, takesItemResults(old):
-		return false
-	case old.Subject == x.Subject:
-		return byHand || !takesResult(x)
-	}
-	hasSameRoot := len(x.Parents) == 0 || maps.Equal(x.Inherited.GetPlain(), old.Inherited.GetPlain())
-	return byHand && hasSameRoot && u.Booking == ""
-}
-
-// takesItemResults reports whether each item of x gets values of its own from the parent that x follows.
-func takesItemResults(x *txn.Execution) bool {
-	if x.Def == nil {
-		return len(x.Parents) > 0
-	}
-	job := &x.Def.Job
-	parent := values.FollowedParent(job, x.Parents)
-	return parent != nil && len(jobs.SharedParams(job, wire.ToGiven(x.Given), wire.ToParent(parent))) < len(job.Params)
-}
-
-// areLinked reports whether the item done of x and the item row of old are one piece of work, whatever the keys of the
-// two chains: x is a catch-up for which old stands in, or both have the item from the same success of the parent job.
-func areLinked(tx *txn.Tx, x, old *txn.Execution, done, row *orrerypb.ItemRow) bool {
-	if slices.Contains(x.ItemRuns, old.Root) {
-		return true
-	}
-	from, oldFrom := takenFrom(x, done), cmp.Or(handedOverTo(tx, old, row), takenFrom(old, row))
-	return cmp.Or(from, oldFrom) != 0 && cmp.Or(from, x.Root) == cmp.Or(oldFrom, old.Root)
-}
-
-// takenFrom returns the root of the other chain in which the parent job has done an item that has a slot in the closed
-// execution x, or 0.
-func takenFrom(x *txn.Execution, row *orrerypb.ItemRow) uint64 {
-	if row.Execution != x.Id || int(row.Slot) >= len(x.Slots) {
-		return 0
-	}
-	return x.Slots[row.Slot].Item.GetSource().GetRoot()
-}
-
-// handedOverTo returns the root of the chain in which the parent job has done an item for which old has only waited, or
-// 0. The item has then moved to that chain as a whole.
-func handedOverTo(tx *txn.Tx, old *txn.Execution, row *orrerypb.ItemRow) uint64 {
-	if items.StateOf(row) != items.Awaited || old.Def == nil {
-		return 0
-	}
-	followed := values.FollowedParent(&old.Def.Job, old.Parents).GetJob()
-	parent := ExecutionRecord(tx, facts.ParentNamed(load.BriefTree(tx.KV, old.Root).GetEnded(), followed).GetExecution())
-	for _, done := range parent.GetDoneElsewhere() {
-		if done.Text == row.Text {
-			return cmp.Or(done.Root, ExecutionRecord(tx, done.Execution).GetRoot())
-		}
-	}
-	return 0
-}
-
 // noteDoneElsewhere records in old that its item row has succeeded in another execution. done is the item's row there,
-// and results are its results, or nil. The caller saves old.
+// and results are its results, or nil. It replaces an earlier success of the item. The caller saves old.
 func noteDoneElsewhere(old *txn.Execution, row, done *orrerypb.ItemRow, results *orrerypb.Values) {
-	old.DoneElsewhere = append(old.DoneElsewhere, &orrerypb.ItemRow{
+	isItem := func(former *orrerypb.ItemRow) bool { return former.Index == row.Index }
+	old.DoneElsewhere = append(slices.DeleteFunc(old.DoneElsewhere, isItem), &orrerypb.ItemRow{
 		Index: row.Index, Text: row.Text, State: done.State, Execution: done.Execution, Slot: done.Slot, Member: done.Member,
 		Root: pick.If(done.Root != old.Root, done.Root, 0),
 	})
@@ -308,14 +246,16 @@ func leftRows(x *orrerypb.ExecutionRecord, u *orrerypb.Undone) []*orrerypb.ItemR
 }
 
 // awaitsCollector reports whether old has done some items itself, and a job that runs once for all of them has not run
-// because of the others. Its record then stays until a person continues the chain, even if no item is left.
+// because of the others. After a cancel, neither has a job that follows the items. The record of old then stays until a
+// person continues the chain, even if no item is left.
 func awaitsCollector(tx *txn.Tx, j *txn.Job, old *txn.Execution) bool {
 	if old.Outcome == uint32(orrery.OutcomeSucceeded) || items.Count(items.Rows(old.ExecutionRecord), items.State.GoesOn) == 0 {
 		return false
 	}
 	return slices.ContainsFunc(load.ChildIDs(tx.KV, j.Name), func(uid uint64) bool {
 		child := tx.Job(uid)
-		return facts.IsEnabled(child.JobState) && needsSuccessOf(child.Def, j.Name) && jobs.Followed(&child.Def.Job) != j.Name
+		hasFollowed := jobs.Followed(&child.Def.Job) == j.Name && old.Outcome != uint32(orrery.OutcomeCancelled)
+		return facts.IsEnabled(child.JobState) && needsSuccessOf(child.Def, j.Name) && !hasFollowed
 	})
 }
 

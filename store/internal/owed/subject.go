@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 	"github.com/orrery-scheduler/orrery/store/internal/values"
 )
@@ -46,8 +48,25 @@ func inputOf(x *txn.Execution) uint64 {
 	if x.Def == nil {
 		return 0
 	}
-	job := &x.Def.Job
-	resolved, _ := values.Of(job, x.ExecutionRecord) // no command has got values that do not fit
+	resolved, _ := values.Of(&x.Def.Job, x.ExecutionRecord) // no command has got values that do not fit
+	return digestOfValues(&x.Def.Job, resolved)
+}
+
+// inputOfItem is like [inputOf] for one item of the closed execution x, and includes the item's own values. The result is
+// 0 if the item has no slot in x.
+func inputOfItem(x *txn.Execution, row *orrerypb.ItemRow) uint64 {
+	if x.Def == nil || row.Execution != x.Id || int(row.Slot) >= len(x.Slots) {
+		return 0
+	}
+	resolved, err := values.OfSlot(&x.Def.Job, x.ExecutionRecord, x.Slots[row.Slot].Item)
+	if err != nil {
+		return 0
+	}
+	return digestOfValues(&x.Def.Job, resolved)
+}
+
+// digestOfValues returns a digest of the values for a job, without its list of items, or 0 if there are no others.
+func digestOfValues(job *orrery.Job, resolved orrery.Values) uint64 {
 	list, _, _ := strings.Cut(job.Each.From, ".")
 	var text []byte
 	for _, v := range resolved {

@@ -341,7 +341,7 @@ func whyStranded(k *concern) string {
 	case k.Broken == 0:
 		return "its chain stopped at " + k.Culprit + ", which has failed"
 	}
-	return fmt.Sprintf("its chain stopped at %s, whose execution %d has failed", k.Culprit, k.Broken)
+	return fmt.Sprintf("its chain stopped at %s, whose execution %d did not succeed", k.Culprit, k.Broken)
 }
 
 // cureOf returns the one thing to do about a concern.
@@ -499,7 +499,7 @@ func cureOfUnwanted(k *concern) api.Cure {
 	advice := fmt.Sprintf("a later execution has succeeded, and orrery execution retry %d could undo its work; "+
 		"unless you want that, dismiss the failure", id)
 	if work.StateOf(k.Standing) == work.LetGo {
-		advice = fmt.Sprintf("execution %d of %s was dismissed, so dismiss this job's work too", id, job)
+		advice = fmt.Sprintf("execution %d of %s was dismissed or replaced, so dismiss this job's work too", id, job)
 		job, id = k.Job, cmp.Or(k.Execution, id)
 	}
 	command := shellquote.Join("orrery", "job", "dismiss", job, "--execution", api.FormatID(id))

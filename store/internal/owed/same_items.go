@@ -1,0 +1,108 @@
+package owed
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery/internal/items"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/work"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+	"github.com/orrery-scheduler/orrery/store/internal/values"
+)
+
+// Two chains can have an item of the same name. This file decides whether the two are one piece of work.
+
+// itemMatch reports whether the item own of one execution is the same work as the item row of an older one. The two
+// have the same name.
+type itemMatch func(own, row *orrerypb.ItemRow) bool
+
+// matchItems compares the items of the closed execution x with those of old, which has left the record u. If each item
+// of old takes its own results from the parent, the values of each item decide.
+func matchItems(tx *txn.Tx, x, old *txn.Execution, u *orrerypb.Undone) itemMatch {
+	byHand := isAskedFor(tx, x)
+	areAllShared := sharesItems(x, old, u, byHand)
+	if areAllShared || !byHand || !takesItemResults(old) || !mayStandFor(x, old, u) {
+		return func(_, _ *orrerypb.ItemRow) bool { return areAllShared }
+	}
+	return func(own, row *orrerypb.ItemRow) bool {
+		input := inputOfItem(x, own)
+		return input != 0 && input == inputOfItem(old, row)
+	}
+}
+
+// sharesItems reports whether every item of x is the same work as the item of that name in old, which has left the record
+// u. Either the key of x covers that of old, or the commands see the same values. byHand says that a person has started
+// the chain of x.
+func sharesItems(x, old *txn.Execution, u *orrerypb.Undone, byHand bool) bool {
+	switch {
+	case work.KeyOf(x).Covers(work.KeyOf(old)):
+		return true
+	case !mayStandFor(x, old, u), inputOf(x) != u.Input, takesItemResults(old):
+		return false
+	}
+	return byHand || (old.Subject == x.Subject && !takesResult(x))
+}
+
+// mayStandFor reports whether x can do work of old, which has left the record u, if their values are equal. It must be for
+// the same date and due time, and their chains must have begun with the same values.
+func mayStandFor(x, old *txn.Execution, u *orrerypb.Undone) bool {
+	switch {
+	case old.Date != x.Date, old.Occurrence != 0 && old.Occurrence != x.Occurrence:
+		return false
+	case old.Subject == x.Subject:
+		return true
+	}
+	hasSameRoot := len(x.Parents) == 0 || maps.Equal(x.Inherited.GetPlain(), old.Inherited.GetPlain())
+	return hasSameRoot && u.Booking == ""
+}
+
+// takesItemResults reports whether each item of x gets values of its own from the parent that x follows.
+func takesItemResults(x *txn.Execution) bool {
+	if x.Def == nil {
+		return len(x.Parents) > 0
+	}
+	job := &x.Def.Job
+	parent := values.FollowedParent(job, x.Parents)
+	return parent != nil && len(jobs.SharedParams(job, wire.ToGiven(x.Given), wire.ToParent(parent))) < len(job.Params)
+}
+
+// areLinked reports whether the item done of x and the item row of old are one piece of work, whatever the keys of the
+// two chains: x is a catch-up for which old stands in, or both have the item from the same success of the parent job.
+func areLinked(tx *txn.Tx, x, old *txn.Execution, done, row *orrerypb.ItemRow) bool {
+	if slices.Contains(x.ItemRuns, old.Root) {
+		return true
+	}
+	from, oldFrom := takenFrom(x, done), cmp.Or(handedOverTo(tx, old, row), takenFrom(old, row))
+	return cmp.Or(from, oldFrom) != 0 && cmp.Or(from, x.Root) == cmp.Or(oldFrom, old.Root)
+}
+
+// takenFrom returns the root of the other chain in which the parent job has done an item that has a slot in the closed
+// execution x, or 0.
+func takenFrom(x *txn.Execution, row *orrerypb.ItemRow) uint64 {
+	if row.Execution != x.Id || int(row.Slot) >= len(x.Slots) {
+		return 0
+	}
+	return x.Slots[row.Slot].Item.GetSource().GetRoot()
+}
+
+// handedOverTo returns the root of the chain in which the parent job has done an item for which old has only waited, or
+// 0. The item has then moved to that chain as a whole.
+func handedOverTo(tx *txn.Tx, old *txn.Execution, row *orrerypb.ItemRow) uint64 {
+	if items.StateOf(row) != items.Awaited || old.Def == nil {
+		return 0
+	}
+	followed := values.FollowedParent(&old.Def.Job, old.Parents).GetJob()
+	parent := ExecutionRecord(tx, facts.ParentNamed(load.BriefTree(tx.KV, old.Root).GetEnded(), followed).GetExecution())
+	for _, done := range parent.GetDoneElsewhere() {
+		if done.Text == row.Text {
+			return cmp.Or(done.Root, ExecutionRecord(tx, done.Execution).GetRoot())
+		}
+	}
+	return 0
+}
