@@ -341,7 +341,7 @@ func whyStranded(k *concern) string {
 	case k.Broken == 0:
 		return "its chain stopped at " + k.Culprit + ", which has failed"
 	}
-	return fmt.Sprintf("its chain stopped at %s, whose execution %d did not succeed", k.Culprit, k.Broken)
+	return fmt.Sprintf("its chain stopped at %s, whose execution %d has failed", k.Culprit, k.Broken)
 }
 
 // cureOf returns the one thing to do about a concern.
