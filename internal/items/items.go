@@ -82,14 +82,34 @@ func Rows(x *orrerypb.ExecutionRecord) (rows []*orrerypb.ItemRow) {
 func CurrentRows(x *orrerypb.ExecutionRecord) []*orrerypb.ItemRow {
 	rows := Rows(x)
 	for _, done := range x.GetDoneElsewhere() {
-		i, found := slices.BinarySearchFunc(rows, done.Index, func(row *orrerypb.ItemRow, index uint32) int {
-			return cmp.Compare(row.Index, index)
-		})
-		if found {
+		if i, found := search(rows, done.Index); found {
 			rows[i] = proto.CloneOf(done)
 		}
 	}
 	return rows
+}
+
+// RowAt returns the row of the item with the given index, or nil if there is none. rows must be sorted by index.
+func RowAt(rows []*orrerypb.ItemRow, index uint32) *orrerypb.ItemRow {
+	i, found := search(rows, index)
+	if !found {
+		return nil
+	}
+	return rows[i]
+}
+
+// Match is like [RowAt] for an item of another execution, whose list may differ. The row must also have the item's text.
+func Match(rows []*orrerypb.ItemRow, index uint32, text string) *orrerypb.ItemRow {
+	if row := RowAt(rows, index); row.GetText() == text {
+		return row
+	}
+	return nil
+}
+
+func search(rows []*orrerypb.ItemRow, index uint32) (i int, found bool) {
+	return slices.BinarySearchFunc(rows, index, func(row *orrerypb.ItemRow, index uint32) int {
+		return cmp.Compare(row.Index, index)
+	})
 }
 
 // Sort orders rows by index.
@@ -117,6 +137,15 @@ func RowOf(x *orrerypb.ExecutionRecord, i int, slot *orrerypb.SlotRecord) *orrer
 		row.Member = slot.Member
 	}
 	return row
+}
+
+// SlotOf returns the slot in which x has run the item of row. It returns nil if another execution has run the item, or
+// none has.
+func SlotOf(x *orrerypb.ExecutionRecord, row *orrerypb.ItemRow) *orrerypb.SlotRecord {
+	if row.Execution != x.Id || int(row.Slot) >= len(x.Slots) {
+		return nil
+	}
+	return x.Slots[row.Slot]
 }
 
 // IsSpared reports whether a slot of a repair has succeeded without an attempt, because the lost attempt that it was to

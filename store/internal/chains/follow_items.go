@@ -82,7 +82,7 @@ func StillAwaited(
 	}
 	table := latestTable(tx.KV, tree, parent)
 	awaited := slices.DeleteFunc(items.Filter(rows, items.Awaited.Is), func(row *orrerypb.ItemRow) bool {
-		return items.StateOf(findRow(table, row.Index, row.Text)).Settled()
+		return items.StateOf(items.Match(table.GetRows(), row.Index, row.Text)).Settled()
 	})
 	return awaited, cmp.Or(facts.ParentNamed(tree.GetEnded(), parent.Job), parent)
 }
@@ -99,7 +99,7 @@ func AbandonFollowUp(tx *txn.Tx, x *txn.Execution, reason orrery.Reason) {
 	}
 	plan, _ := PlanItems(tx, x) // if planning fails, x had no items to run
 	for _, item := range plan.Items {
-		if row := RowAt(x.Others, item.Index); row != nil {
+		if row := items.RowAt(x.Others, item.Index); row != nil {
 			row.State = string(items.NotStarted)
 		}
 	}
@@ -122,7 +122,7 @@ func planFollowed(q txn.Query, x *txn.Execution, parent *orrerypb.Parent) (ItemP
 	plan.Items = nil
 	elsewhere := otherChains{}
 	for _, item := range wanted {
-		source := findRow(table, item.Index, item.Text)
+		source := items.Match(table.GetRows(), item.Index, item.Text)
 		if state := items.StateOf(source); source != nil && !state.GoesOn() {
 			state = pick.If(state == items.Skipped, items.Skipped, items.Awaited)
 			row := &orrerypb.ItemRow{Index: item.Index, Text: item.Text, State: string(state)}
@@ -154,14 +154,6 @@ func planTable(table *orrerypb.ItemTable) ItemPlan {
 		}
 	}
 	return plan
-}
-
-// findRow returns the row of table that has both the given index and the given text, or nil. table may be nil.
-func findRow(table *orrerypb.ItemTable, index uint32, text string) *orrerypb.ItemRow {
-	if row := RowAt(table.GetRows(), index); row.GetText() == text {
-		return row
-	}
-	return nil
 }
 
 // receiveRow returns what one item of x receives from the same item's row in the parent: the execution id, the exit

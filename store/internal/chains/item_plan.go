@@ -1,9 +1,6 @@
 package chains
 
 import (
-	"cmp"
-	"slices"
-
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -78,15 +75,4 @@ func PlanRows(x *txn.Execution, rows []*orrerypb.ItemRow) ItemPlan {
 		}
 	}
 	return plan
-}
-
-// RowAt returns the row of the item with the given index, or nil if there is none. rows must be sorted by index.
-func RowAt(rows []*orrerypb.ItemRow, index uint32) *orrerypb.ItemRow {
-	i, found := slices.BinarySearchFunc(rows, index, func(row *orrerypb.ItemRow, index uint32) int {
-		return cmp.Compare(row.Index, index)
-	})
-	if !found {
-		return nil
-	}
-	return rows[i]
 }

@@ -61,7 +61,7 @@ func ShortenRepair(tx *txn.Tx, old *txn.Execution) {
 	plan := ItemPlan{ByIndex: x.ByIndex, Others: slices.Clone(x.Others)}
 	for _, done := range old.DoneElsewhere {
 		isItem := func(item *orrerypb.Item) bool { return item.Index == done.Index }
-		if !slices.ContainsFunc(x.Rerun, isItem) && items.StateOf(RowAt(x.Others, done.Index)) != items.Awaited {
+		if !slices.ContainsFunc(x.Rerun, isItem) && items.StateOf(items.RowAt(x.Others, done.Index)) != items.Awaited {
 			continue
 		}
 		plan.Others = slices.DeleteFunc(plan.Others, func(row *orrerypb.ItemRow) bool { return row.Index == done.Index })

@@ -45,8 +45,9 @@ func (in *inspection) blame(c *orrerypb.Concern, culprit *orrerypb.JobState, bro
 		c.Broken = broken.Id
 		c.Standing = in.standingOf(broken)
 		if broken != first && work.StateOf(c.Standing) == work.Done && !owed.IsAllDoneElsewhere(broken) {
-			// A newer execution has replaced broken, and the awaited items were skipped or dismissed there. A mark as done
-			// would start the later jobs for those.
+			// Done only says that broken needs no retry: a newer execution may have replaced it, and the awaited items may
+			// have been skipped or dismissed there. A mark as done would start the later jobs for those items, so that advice
+			// needs a success of each one.
 			c.Standing.State = string(work.LetGo)
 		}
 	case slices.Contains(load.OpenIDs(in.KV, culprit.Uid), broken.RepairedBy):
@@ -91,12 +92,11 @@ func awaitedParent(q txn.Query, x *orrerypb.ExecutionRecord) *orrerypb.Execution
 
 // hasItemsFor reports whether parent has done an item that x awaits, as a retry can before it is cancelled.
 func hasItemsFor(parent, x *orrerypb.ExecutionRecord) bool {
-	done := map[uint32]bool{}
-	for _, row := range items.Filter(items.Rows(parent), items.State.GoesOn) {
-		done[row.Index] = true
+	sources := items.Rows(parent)
+	isDone := func(row *orrerypb.ItemRow) bool {
+		return items.StateOf(items.Match(sources, row.Index, row.Text)).GoesOn()
 	}
-	awaited := items.Filter(items.CurrentRows(x), items.Awaited.Is)
-	return slices.ContainsFunc(awaited, func(row *orrerypb.ItemRow) bool { return done[row.Index] })
+	return slices.ContainsFunc(items.Filter(items.CurrentRows(x), items.Awaited.Is), isDone)
 }
 
 // failedUpstream finds the failure that keeps the execution waiter waiting for the named jobs. It searches those jobs,

@@ -9,11 +9,11 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/items"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
-	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/index"
@@ -75,7 +75,7 @@ func (c *checker) checkProgress(x *orrerypb.ExecutionRecord, def *defs.Definitio
 			"slot %d of execution %d has a wrong index", i, x.Id)
 		c.must(slot.State != uint32(orrery.StateQueued) || ((slot.N == 0 || slot.PassedTurn) && i >= int(p.Next)),
 			"slot %d of execution %d will never be due", i, x.Id)
-		c.must(chains.RowAt(x.Others, slot.Item.GetIndex()) == nil,
+		c.must(items.RowAt(x.Others, slot.Item.GetIndex()) == nil,
 			"slot %d of execution %d is also among its others", i, x.Id)
 	}
 	c.must(int(p.Settled+p.Left+p.Awaited+p.Away) == len(x.Others), "execution %d miscounts its others: %v", x.Id, p)

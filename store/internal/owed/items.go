@@ -42,7 +42,9 @@ func settleItems(tx *txn.Tx, j *txn.Job, x *txn.Execution, settled *Settled) {
 			continue
 		}
 		isSameWork := matchItems(tx, x, old, u)
-		ran.noteSuccessesIn(tx, old, isSameWork, settled)
+		if !slices.Contains(awaited, old) {
+			ran.noteSuccessesIn(tx, old, isSameWork, settled)
+		}
 		switch left := leftRows(old.ExecutionRecord, u); {
 		case !ran.hasWholeList(old) && awaitsCollector(tx, j, old):
 		case len(left) == 0, ran.owesAll(left, isSameWork):
@@ -85,17 +87,28 @@ func newItemRun(x *txn.Execution) itemRun {
 	return r
 }
 
+// successOf pairs an item that another execution has left with done, which is one of the run's successes.
+func (r itemRun) successOf(left, done *orrerypb.ItemRow) itemSuccess {
+	return itemSuccess{left, done, r.results[items.Key(r.x.ExecutionRecord, done)]}
+}
+
 // noteSuccessesIn records in old which of its unsettled items the run has done: those that are the same work, or linked.
 // The latest success of an item counts, because it may be the redo of a wrong one.
 func (r itemRun) noteSuccessesIn(tx *txn.Tx, old *txn.Execution, isSameWork itemMatch, settled *Settled) {
-	doneBefore := len(old.DoneElsewhere)
+	areLinked := matchLinked(tx, r.x, old)
+	var successes []itemSuccess
 	for _, row := range items.Filter(items.Rows(old.ExecutionRecord), items.State.Unsettled) {
 		done := r.succeeded[row.Text]
-		if done != nil && (isSameWork(done, row) || areLinked(tx, r.x, old, done, row)) {
-			noteDoneElsewhere(old, row, done, r.results[items.Key(r.x.ExecutionRecord, done)])
-			tx.SaveExecution(old)
+		if done != nil && (isSameWork(done, row) || areLinked(done, row)) {
+			successes = append(successes, r.successOf(row, done))
 		}
 	}
+	if len(successes) == 0 {
+		return
+	}
+	doneBefore := len(old.DoneElsewhere)
+	noteDoneElsewhere(old, successes...)
+	tx.SaveExecution(old)
 	if len(old.DoneElsewhere) > doneBefore && old.RepairedBy != 0 {
 		settled.Repaired = append(settled.Repaired, old)
 	}
@@ -179,22 +192,40 @@ func haveLikeItems(old, x *txn.Execution) bool {
 		items.IsRoll(old.ExecutionRecord) == items.IsRoll(x.ExecutionRecord)
 }
 
-// noteDoneElsewhere records in old that its item row has succeeded in another execution. done is the item's row there,
-// and results are its results, or nil. It replaces an earlier success of the item. The caller saves old.
-func noteDoneElsewhere(old *txn.Execution, row, done *orrerypb.ItemRow, results *orrerypb.Values) {
-	isItem := func(former *orrerypb.ItemRow) bool { return former.Index == row.Index }
-	old.DoneElsewhere = append(slices.DeleteFunc(old.DoneElsewhere, isItem), &orrerypb.ItemRow{
-		Index: row.Index, Text: row.Text, State: done.State, Execution: done.Execution, Slot: done.Slot, Member: done.Member,
-		Root: pick.If(done.Root != old.Root, done.Root, 0),
-	})
-	key := items.Key(old.ExecutionRecord, row)
+// itemSuccess is the success of an item in another execution than the one that has left it.
+type itemSuccess struct {
+	left    *orrerypb.ItemRow // the item in the execution that has left it
+	done    *orrerypb.ItemRow // the item in the execution that has done it
+	results *orrerypb.Values  // may be nil
+}
+
+// noteDoneElsewhere records in old that some of its items have succeeded in other executions. Each success replaces an
+// earlier one of that item. The caller saves old.
+func noteDoneElsewhere(old *txn.Execution, successes ...itemSuccess) {
+	if len(successes) == 0 {
+		return
+	}
+	isNew := map[uint32]bool{}
+	for _, s := range successes {
+		isNew[s.left.Index] = true
+	}
+	old.DoneElsewhere = slices.DeleteFunc(old.DoneElsewhere, func(row *orrerypb.ItemRow) bool { return isNew[row.Index] })
 	old.Carried = maps.Clone(old.Carried) // the execution that old repairs may share the map
-	delete(old.Carried, key)
-	if results != nil {
+	for _, s := range successes {
+		old.DoneElsewhere = append(old.DoneElsewhere, &orrerypb.ItemRow{
+			Index: s.left.Index, Text: s.left.Text,
+			State: s.done.State, Execution: s.done.Execution, Slot: s.done.Slot, Member: s.done.Member,
+			Root: pick.If(s.done.Root != old.Root, s.done.Root, 0),
+		})
+		key := items.Key(old.ExecutionRecord, s.left)
+		if s.results == nil {
+			delete(old.Carried, key)
+			continue
+		}
 		if old.Carried == nil {
 			old.Carried = map[string]*orrerypb.Values{}
 		}
-		old.Carried[key] = results
+		old.Carried[key] = s.results
 		old.ByMember = true
 	}
 }
@@ -208,12 +239,15 @@ func NoteDoneMeanwhile(tx *txn.Tx, x *txn.Execution) {
 		return
 	}
 	isOwed := func(s items.State) bool { return s.Left() || s == items.Awaited }
+	noted := slices.Clone(old.DoneElsewhere)
+	items.Sort(noted)
+	var successes []itemSuccess
 	for _, row := range items.Filter(items.CurrentRows(x.ExecutionRecord), isOwed) {
-		isSame := func(done *orrerypb.ItemRow) bool { return done.Index == row.Index && done.Text == row.Text }
-		if i := slices.IndexFunc(old.DoneElsewhere, isSame); i >= 0 {
-			noteDoneElsewhere(x, row, old.DoneElsewhere[i], old.Carried[items.Key(old, row)])
+		if done := items.Match(noted, row.Index, row.Text); done != nil {
+			successes = append(successes, itemSuccess{row, done, old.Carried[items.Key(old, row)]})
 		}
 	}
+	noteDoneElsewhere(x, successes...)
 }
 
 // NoteLateSuccess records in a repair that an item needs no further run, because its lost attempt in slot i of the earlier
@@ -233,7 +267,7 @@ func NoteLateSuccess(tx *txn.Tx, repair, x *txn.Execution, i int, result *orrery
 	if len(result.Results) > 0 {
 		results = &orrerypb.Values{Plain: result.Results, Sealed: result.Handed.GetSealed()}
 	}
-	noteDoneElsewhere(repair, done, done, results)
+	noteDoneElsewhere(repair, itemSuccess{done, done, results})
 	tx.SaveExecution(repair)
 	return true
 }

@@ -72,37 +72,40 @@ func takesItemResults(x *txn.Execution) bool {
 	return parent != nil && len(jobs.SharedParams(job, wire.ToGiven(x.Given), wire.ToParent(parent))) < len(job.Params)
 }
 
-// areLinked reports whether the item done of x and the item row of old are one piece of work, whatever the keys of the
-// two chains: x is a catch-up for which old stands in, or both have the item from the same success of the parent job.
-func areLinked(tx *txn.Tx, x, old *txn.Execution, done, row *orrerypb.ItemRow) bool {
+// matchLinked finds the items of x and of old that are one piece of work, whatever the keys of the two chains: x is a
+// catch-up for which old stands in, or both have the item from the same success of the parent job.
+func matchLinked(tx *txn.Tx, x, old *txn.Execution) itemMatch {
 	if slices.Contains(x.ItemRuns, old.Root) {
-		return true
+		return func(_, _ *orrerypb.ItemRow) bool { return true }
 	}
-	from, oldFrom := takenFrom(x, done), cmp.Or(handedOverTo(tx, old, row), takenFrom(old, row))
-	return cmp.Or(from, oldFrom) != 0 && cmp.Or(from, x.Root) == cmp.Or(oldFrom, old.Root)
+	handedOver := handedOverFrom(tx, old)
+	return func(own, row *orrerypb.ItemRow) bool {
+		from, oldFrom := takenFrom(x, own), takenFrom(old, row)
+		if items.StateOf(row) == items.Awaited {
+			oldFrom = cmp.Or(handedOver[row.Text], oldFrom)
+		}
+		return cmp.Or(from, oldFrom) != 0 && cmp.Or(from, x.Root) == cmp.Or(oldFrom, old.Root)
+	}
 }
 
 // takenFrom returns the root of the other chain in which the parent job has done an item that has a slot in the closed
 // execution x, or 0.
 func takenFrom(x *txn.Execution, row *orrerypb.ItemRow) uint64 {
-	if row.Execution != x.Id || int(row.Slot) >= len(x.Slots) {
-		return 0
-	}
-	return x.Slots[row.Slot].Item.GetSource().GetRoot()
+	return items.SlotOf(x.ExecutionRecord, row).GetItem().GetSource().GetRoot()
 }
 
-// handedOverTo returns the root of the chain in which the parent job has done an item for which old has only waited, or
-// 0. The item has then moved to that chain as a whole.
-func handedOverTo(tx *txn.Tx, old *txn.Execution, row *orrerypb.ItemRow) uint64 {
-	if items.StateOf(row) != items.Awaited || old.Def == nil {
-		return 0
+// handedOverFrom returns the items that the parent job of old has done in other chains: the root of that chain, by the
+// item's text. An item for which old has only waited has moved to that chain as a whole. The result is nil if old awaits
+// no item.
+func handedOverFrom(tx *txn.Tx, old *txn.Execution) map[string]uint64 {
+	if old.Def == nil || items.Count(old.Others, items.Awaited.Is) == 0 {
+		return nil
 	}
 	followed := values.FollowedParent(&old.Def.Job, old.Parents).GetJob()
 	parent := ExecutionRecord(tx, facts.ParentNamed(load.BriefTree(tx.KV, old.Root).GetEnded(), followed).GetExecution())
-	for _, done := range parent.GetDoneElsewhere() {
-		if done.Text == row.Text {
-			return cmp.Or(done.Root, ExecutionRecord(tx, done.Execution).GetRoot())
-		}
+	roots := map[string]uint64{}
+	for _, done := range slices.Backward(parent.GetDoneElsewhere()) { // if a list has an item twice, the first counts
+		roots[done.Text] = cmp.Or(done.Root, ExecutionRecord(tx, done.Execution).GetRoot())
 	}
-	return 0
+	return roots
 }

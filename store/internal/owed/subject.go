@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 	"github.com/orrery-scheduler/orrery/store/internal/values"
@@ -55,10 +56,11 @@ func inputOf(x *txn.Execution) uint64 {
 // inputOfItem is like [inputOf] for one item of the closed execution x, and includes the item's own values. The result is
 // 0 if the item has no slot in x.
 func inputOfItem(x *txn.Execution, row *orrerypb.ItemRow) uint64 {
-	if x.Def == nil || row.Execution != x.Id || int(row.Slot) >= len(x.Slots) {
+	slot := items.SlotOf(x.ExecutionRecord, row)
+	if x.Def == nil || slot == nil {
 		return 0
 	}
-	resolved, err := values.OfSlot(&x.Def.Job, x.ExecutionRecord, x.Slots[row.Slot].Item)
+	resolved, err := values.OfSlot(&x.Def.Job, x.ExecutionRecord, slot.Item)
 	if err != nil {
 		return 0
 	}

@@ -162,6 +162,7 @@ func NoteTakenOver(tx *txn.Tx, x *txn.Execution) {
 		return
 	}
 	takers := map[uint64]itemRun{}
+	var successes []itemSuccess
 	note := func(row *orrerypb.ItemRow, taker *txn.Execution) {
 		if taker == nil || !taker.Closed() || items.StateOf(row).Settled() {
 			return
@@ -170,7 +171,7 @@ func NoteTakenOver(tx *txn.Tx, x *txn.Execution) {
 			takers[taker.Id] = newItemRun(taker)
 		}
 		if done := takers[taker.Id].succeeded[row.Text]; done != nil {
-			noteDoneElsewhere(x, row, done, takers[taker.Id].results[items.Key(taker.ExecutionRecord, done)])
+			successes = append(successes, takers[taker.Id].successOf(row, done))
 		}
 	}
 	for i, slot := range x.Slots {
@@ -178,9 +179,18 @@ func NoteTakenOver(tx *txn.Tx, x *txn.Execution) {
 			note(items.RowOf(x.ExecutionRecord, i, slot), tx.Execution(slot.TakenOverBy))
 		}
 	}
-	for _, row := range x.Others { // an item that was taken over in the parent job may have passed this job too
-		if root := handedOverTo(tx, x, row); root != 0 && root != x.Root {
-			note(row, history.LatestInChain(tx, x.Uid, root))
+	// An item that was taken over in the parent job may have passed this job too.
+	handedOver := handedOverFrom(tx, x)
+	latest := map[uint64]*txn.Execution{} // by root
+	for _, row := range items.Filter(x.Others, items.Awaited.Is) {
+		root := handedOver[row.Text]
+		if root == 0 || root == x.Root {
+			continue
 		}
+		if _, known := latest[root]; !known {
+			latest[root] = history.LatestInChain(tx, x.Uid, root)
+		}
+		note(row, latest[root])
 	}
+	noteDoneElsewhere(x, successes...)
 }

@@ -98,7 +98,7 @@ func markRows(x *txn.Execution, old *orrerypb.ExecutionRecord, rows []*orrerypb.
 	chains.RerunRows(x, old, nil)
 	room := values.MaxResultBytes - proto.Size(&orrerypb.ExecutionRecord{Carried: x.Carried})
 	for _, chosen := range rows {
-		row, key := chains.RowAt(x.Others, chosen.Index), items.Key(old, chosen)
+		row, key := items.RowAt(x.Others, chosen.Index), items.Key(old, chosen)
 		row.State = string(pick.If(command.Skip, items.Skipped, items.Done))
 		row.Execution = x.Id
 		switch {

@@ -50,7 +50,7 @@ func repairGivesWay(tx *txn.Tx, x *txn.Execution, a *orrerypb.AttemptRecord) boo
 // repeatsOthers reports whether a repair would run an item that the original execution did not run itself. slots and
 // rerun are the repair's items, and others lists the items for which the original had no slot.
 func repeatsOthers(slots []*orrerypb.SlotRecord, rerun []*orrerypb.Item, others []*orrerypb.ItemRow) bool {
-	isOther := func(item *orrerypb.Item) bool { return chains.RowAt(others, item.GetIndex()) != nil }
+	isOther := func(item *orrerypb.Item) bool { return items.RowAt(others, item.GetIndex()) != nil }
 	return slices.ContainsFunc(rerun, isOther) ||
 		slices.ContainsFunc(slots, func(slot *orrerypb.SlotRecord) bool { return isOther(slot.Item) })
 }
@@ -97,7 +97,7 @@ func leaveOutOfRepair(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord, r
 		return
 	}
 	i := slices.IndexFunc(repair.Rerun, func(item *orrerypb.Item) bool { return item.Index == slot.Item.Index })
-	row := chains.RowAt(repair.Others, slot.Item.Index)
+	row := items.RowAt(repair.Others, slot.Item.Index)
 	if i < 0 && items.StateOf(row) != items.Lost {
 		return
 	}

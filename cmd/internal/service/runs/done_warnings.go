@@ -71,10 +71,8 @@ func describeItemMismatch(
 
 // resultsOfRow returns what the last attempt of an item has written.
 func resultsOfRow(x *orrerypb.ExecutionRecord, row *orrerypb.ItemRow) map[string]string {
-	if row.Execution == x.Id && int(row.Slot) < len(x.Slots) {
-		if attempts := x.Slots[row.Slot].GetAttempts(); len(attempts) > 0 {
-			return attempts[len(attempts)-1].GetResult().GetResults()
-		}
+	if attempts := items.SlotOf(x, row).GetAttempts(); len(attempts) > 0 {
+		return attempts[len(attempts)-1].GetResult().GetResults()
 	}
 	return x.Carried[items.Key(x, row)].GetPlain()
 }
