@@ -196,8 +196,26 @@ func TestEveryFaultHasABudget_golden(t *testing.T) {
 	}
 }
 
+// TestBudgetsThatTheDocSumsUp checks the two sentences that docs/reference/faults.md has in place of a column and a table.
+func TestBudgetsThatTheDocSumsUp(t *testing.T) {
+	byName := map[string]faultBudget{}
+	for _, b := range budgets(t) {
+		byName[b.name] = b.faultBudget
+	}
+	for name, b := range byName {
+		if b.later > time.Second {
+			t.Errorf("%s: a start after 30 s may be %v late, but the page says 1 s", name, b.later)
+		}
+		fault, isOfWorker := strings.CutPrefix(name, "worker-")
+		follower := byName["follower-"+fault]
+		if isOfWorker && (b.first > follower.first || b.long > follower.long+time.Second || b.lost > follower.lost) {
+			t.Errorf("%s: the page derives its budget %+v from a follower's, which is %+v", name, b, follower)
+		}
+	}
+}
+
 // TestDocOfBudgets_golden compares the tables of docs/reference/faults.md with the budgets; -update rewrites them. The table of a
-// role follows its marker, and has the scenarios whose names begin with that role.
+// role follows its marker, and has the scenarios whose names begin with that role. Workers have no table.
 func TestDocOfBudgets_golden(t *testing.T) {
 	const path = "../docs/reference/faults.md"
 	text, err := os.ReadFile(path)
@@ -208,10 +226,10 @@ func TestDocOfBudgets_golden(t *testing.T) {
 	for _, b := range budgets(t) {
 		role, _, _ := strings.Cut(b.name, "-")
 		rows[role] = append(rows[role],
-			fmt.Sprintf("| [%s](../../scenarios/budgets/%s.scenario) | %g s | %g s | %g s | %d |\n",
-				strings.TrimSuffix(b.about, "."), b.name, b.first.Seconds(),
-				b.later.Seconds(), b.long.Seconds(), b.lost))
+			fmt.Sprintf("| [%s](../../scenarios/budgets/%s.scenario) | %g s | %g s | %d |\n",
+				strings.TrimSuffix(b.about, "."), b.name, b.first.Seconds(), b.long.Seconds(), b.lost))
 	}
+	delete(rows, "worker")
 	page := string(text)
 	for role, lines := range rows {
 		marker := "<!-- budgets " + role + " -->\n"
@@ -220,7 +238,7 @@ func TestDocOfBudgets_golden(t *testing.T) {
 			t.Fatalf("%s lacks the line %s", path, marker)
 		}
 		_, after, _ := strings.Cut(table, "\n\n")
-		page = before + marker + "| fault | start | start after 30 s | running job | lost |\n|---|--:|--:|--:|--:|\n" +
+		page = before + marker + "| fault | start | running job | lost |\n|---|--:|--:|--:|\n" +
 			strings.Join(lines, "") + "\n" + after
 	}
 	followTable(t, path, page)

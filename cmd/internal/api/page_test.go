@@ -1,8 +1,10 @@
 package api_test
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"reflect"
 	"regexp"
@@ -36,7 +38,7 @@ func readPage(t *testing.T, name string) string {
 // TestDocTablesMatchCode_golden regenerates everything between `<!-- KIND … -->` and `<!-- end -->` from the
 // fields of Job, the option tables and the example schedules. Every field must be documented.
 func TestDocTablesMatchCode_golden(t *testing.T) {
-	p := page{t: t, documented: map[string]bool{}}
+	p := page{t: t, documented: map[string]bool{}, firstSet: map[string]string{}}
 	for _, name := range jobPages {
 		current := readPage(t, name)
 		want := regexp.MustCompile(
@@ -113,7 +115,8 @@ func TestDocExamplesAreValid_golden(t *testing.T) {
 // page generates the tables.
 type page struct {
 	t          *testing.T
-	documented map[string]bool // fields
+	documented map[string]bool   // fields
+	firstSet   map[string]string // for the row of an option, the first set whose table has it
 }
 
 func (p *page) table(kind string, args []string) string {
@@ -136,11 +139,11 @@ func (p *page) table(kind string, args []string) string {
 		}
 		return strings.Join(names, " ") + ".\n"
 	case "triggers":
-		return options(orrery.TriggerSets())
+		return p.options(orrery.TriggerSets())
 	case "executors":
-		return options(orrery.ExecutorSets())
+		return p.options(orrery.ExecutorSets())
 	case "processors":
-		return options(orrery.ProcessorSets())
+		return p.options(orrery.ProcessorSets())
 	}
 	p.t.Errorf("unknown kind of table %q", kind)
 	return ""
@@ -255,7 +258,7 @@ func jsonName(f reflect.StructField) string {
 }
 
 // options returns a section for each option set.
-func options(sets []*orrery.OptionSet) string {
+func (p *page) options(sets []*orrery.OptionSet) string {
 	text := ""
 	for _, set := range sets {
 		text += fmt.Sprintf("\n### %s\n\n`%s` %s.", set.Name, set.Name, set.About)
@@ -277,26 +280,54 @@ func options(sets []*orrery.OptionSet) string {
 		if set.Name == orrery.ExecutorShell {
 			text += fmt.Sprintf("| `%s` | %s | text |  |\n", api.KeyScript, schema.AboutScript)
 		}
-		for _, o := range listed {
-			fallback := ""
-			form := o.Form()
-			name := "`" + o.Name + "`"
-			if o.Required {
-				name += ", required"
-			}
-			if o.Default != "" {
-				fallback = "`" + o.Default + "`"
-			}
-			switch {
-			case o.Kind == orrery.OptionSwitch: // the page explains these two types once
-				form = "boolean"
-			case o.Kind == orrery.OptionDuration:
-				form = "duration"
-			case len(o.Words) > 0:
-				form = "`" + strings.Join(o.Words, "`, `") + "`"
-			}
-			text += fmt.Sprintf("| %s | %s | %s | %s |\n", name, o.About, form, fallback)
-		}
+		text += p.optionRows(set.Name, listed)
 	}
 	return text + "\n"
+}
+
+// optionRows returns the rows of a set's options. Optional ones that an earlier set has too, such as those for TLS,
+// become a link to that set, unless their rows are quicker to read again than to look up.
+func (p *page) optionRows(set string, listed []orrery.Option) (text string) {
+	const minSharedBytes = 300
+	shared := map[string][]string{} // names, by the earlier set
+	sharedBytes := map[string]int{}
+	for _, o := range listed {
+		if earlier := p.firstSet[optionRow(o)]; earlier != "" && !o.Required {
+			shared[earlier] = append(shared[earlier], o.Name)
+			sharedBytes[earlier] += len(optionRow(o))
+		}
+	}
+	maps.DeleteFunc(shared, func(earlier string, _ []string) bool { return sharedBytes[earlier] < minSharedBytes })
+	for _, o := range listed {
+		row := optionRow(o)
+		p.firstSet[row] = cmp.Or(p.firstSet[row], set)
+		if !slices.Contains(shared[p.firstSet[row]], o.Name) {
+			text += row
+		}
+	}
+	for _, earlier := range slices.Sorted(maps.Keys(shared)) {
+		text += fmt.Sprintf("\nAs for [`%s`](#%[1]s): `%s`.\n", earlier, strings.Join(shared[earlier], "`, `"))
+	}
+	return text
+}
+
+func optionRow(o orrery.Option) string {
+	fallback := ""
+	form := o.Form()
+	name := "`" + o.Name + "`"
+	if o.Required {
+		name += ", required"
+	}
+	if o.Default != "" {
+		fallback = "`" + o.Default + "`"
+	}
+	switch {
+	case o.Kind == orrery.OptionSwitch: // the page explains these two types once
+		form = "boolean"
+	case o.Kind == orrery.OptionDuration:
+		form = "duration"
+	case len(o.Words) > 0:
+		form = "`" + strings.Join(o.Words, "`, `") + "`"
+	}
+	return fmt.Sprintf("| %s | %s | %s | %s |\n", name, o.About, form, fallback)
 }

@@ -48,7 +48,7 @@ func errorText(err error) string {
 	return err.Error()
 }
 
-// The docs show the example unchanged.
+// The docs show the function execute unchanged.
 func TestTheExampleOfThePage(t *testing.T) {
 	page, err := os.ReadFile("../../../../../docs/integrate/plugins.md")
 	if err != nil {
@@ -58,10 +58,13 @@ func TestTheExampleOfThePage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Readers cannot import an internal package, so the page has them copy pluginpb into their module.
-	want := regexp.MustCompile(`"github.com/.*/pluginpb".*\n`).
-		ReplaceAllString(string(code), "\"example.com/greet/pluginpb\"\n")
-	if !strings.Contains(string(page), "```go\n"+want+"```\n") {
-		t.Error("docs/integrate/plugins.md does not hold main.go as it is: copy it there")
+	execute := regexp.MustCompile(`(?s)// execute runs .*?\n}\n`).Find(code)
+	if !strings.Contains(string(page), "```go\n"+string(execute)+"```\n") {
+		t.Error("docs/integrate/plugins.md does not hold the function execute as it is: copy it there")
+	}
+	// Readers cannot import an internal package, so the page has them replace this import by a copy.
+	const internalImport = `"github.com/.*/pluginpb".*`
+	if !strings.Contains(string(page), internalImport) || !regexp.MustCompile(internalImport).Match(code) {
+		t.Error("the sed command of docs/integrate/plugins.md does not replace the import of pluginpb")
 	}
 }
