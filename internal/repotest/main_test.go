@@ -4,8 +4,10 @@ package repotest
 
 import (
 	"flag"
+	"io/fs"
 	"log"
 	"os"
+	"path/filepath"
 	"testing"
 )
 
@@ -17,4 +19,22 @@ func TestMain(m *testing.M) {
 		log.Fatal(err)
 	}
 	m.Run()
+}
+
+// TestAnEditEndsTheCachedPass lists every folder by its absolute path. go test repeats a cached pass until a file that the
+// tests have read changes, but it does not see the Chdir of TestMain, and so watches the wrong relative paths.
+func TestAnEditEndsTheCachedPass(t *testing.T) {
+	root, err := os.Getwd()
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = filepath.WalkDir(root, func(_ string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.IsDir() && (entry.Name() == ".git" || entry.Name() == "out") {
+			return fs.SkipDir
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 }

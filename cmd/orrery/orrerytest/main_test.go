@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -42,6 +43,20 @@ func TestMain(m *testing.M) {
 	}
 	longtest.SideBySide()
 	m.Run()
+}
+
+// TestAnEditEndsTheCachedPass lists the inputs of the tests by their absolute paths, so that go test notices a change.
+// It does not see the Chdir of TestMain, and so watches the wrong relative paths.
+func TestAnEditEndsTheCachedPass(t *testing.T) {
+	for _, input := range []string{"testdata", "../../docs", "../../README.md"} {
+		path, err := filepath.Abs(input)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := filepath.WalkDir(path, func(_ string, _ fs.DirEntry, err error) error { return err }); err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 // patience only ends a test that hangs. One command may wait for thousands of processes on a busy machine.
