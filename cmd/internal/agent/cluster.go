@@ -103,8 +103,9 @@ func hasLiveServer(cluster string, members []gossip.Info) bool {
 func (m *clusterMember) followCluster() {
 	own, members := m.file.get().Cluster, m.gossip.Members()
 	if own == "" {
-		leader, _ := m.gossip.Member(m.leader.get())
-		m.setCluster(leader.Cluster)
+		if leader, _ := m.gossip.Member(m.leader.get()); leader.Cluster != "" {
+			m.setCluster(leader.Cluster)
+		}
 		return
 	}
 	if hasLiveServer(own, members) {

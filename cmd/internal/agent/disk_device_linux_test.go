@@ -51,7 +51,10 @@ func TestAnIdleWorkerNoticesThatItsDeviceHangs_soak(t *testing.T) {
 	}
 	thaw := sync.OnceFunc(func() { input.Close(); _ = freezer.Wait() })
 	defer thaw()
-	r.until("that its disk hangs", func() bool { return strings.Contains(r.log.String(), "a write does not return") })
+	r.until("that its disk hangs", func() bool { return strings.Contains(r.log.String(), "disk: a write does not return") })
 	thaw()
 	r.until("that its disk works", func() bool { return strings.Contains(r.log.String(), "healthy again") })
+	if strings.Contains(r.log.String(), "cannot save") {
+		t.Error("a worker that has found no cluster has nothing to save, but warns that it cannot")
+	}
 }
