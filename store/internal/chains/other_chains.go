@@ -58,21 +58,26 @@ func ShortenRepair(tx *txn.Tx, old *txn.Execution) {
 	if x == nil || x.Closed() || facts.HasSlots(x.ExecutionRecord) || x.Redoes {
 		return
 	}
-	plan := ItemPlan{ByIndex: x.ByIndex, Others: slices.Clone(x.Others)}
-	for _, done := range old.DoneElsewhere {
-		isItem := func(item *orrerypb.Item) bool { return item.Index == done.Index }
-		if !slices.ContainsFunc(x.Rerun, isItem) && items.StateOf(items.RowAt(x.Others, done.Index)) != items.Awaited {
-			continue
-		}
-		plan.Others = slices.DeleteFunc(plan.Others, func(row *orrerypb.ItemRow) bool { return row.Index == done.Index })
-		item := &orrerypb.Item{Index: done.Index, Text: done.Text}
-		plan.carry(item, passedItem{done, old.Carried[items.Key(old.ExecutionRecord, done)]})
-		// An earlier repair may share the lists.
-		x.Rerun = slices.DeleteFunc(slices.Clone(x.Rerun), isItem)
-		x.Members = slices.DeleteFunc(slices.Clone(x.Members), func(member string) bool { return member == done.Text })
+	toRerun := map[uint32]bool{}
+	for _, item := range x.Rerun {
+		toRerun[item.Index] = true
 	}
-	items.Sort(plan.Others)
-	x.Others = plan.Others
+	plan := ItemPlan{ByIndex: x.ByIndex}
+	doneIndexes, doneTexts := map[uint32]bool{}, map[string]bool{}
+	for _, done := range old.DoneElsewhere {
+		if toRerun[done.Index] || items.StateOf(items.RowAt(x.Others, done.Index)) == items.Awaited {
+			item := &orrerypb.Item{Index: done.Index, Text: done.Text}
+			plan.carry(item, passedItem{done, old.Carried[items.Key(old.ExecutionRecord, done)]})
+			doneIndexes[done.Index] = true
+			doneTexts[done.Text] = true
+		}
+	}
+	// An earlier repair may share the lists.
+	x.Rerun = slices.DeleteFunc(slices.Clone(x.Rerun), func(item *orrerypb.Item) bool { return doneIndexes[item.Index] })
+	x.Members = slices.DeleteFunc(slices.Clone(x.Members), func(member string) bool { return doneTexts[member] })
+	x.Others = slices.DeleteFunc(slices.Clone(x.Others), func(row *orrerypb.ItemRow) bool { return doneIndexes[row.Index] })
+	x.Others = append(x.Others, plan.Others...)
+	items.Sort(x.Others)
 	CarryResults(x, plan.Carried)
 	tx.SaveExecution(x)
 }
