@@ -87,7 +87,7 @@ func devConfig(t *testing.T, flags ...string) config.Config {
 	fs := pflag.NewFlagSet("agent", pflag.ContinueOnError)
 	config.Flags(fs)
 	common := []string{
-		"--dev", "--data-dir", t.TempDir(), "--node-name", "n1", "--stop", "end", "--stop-timeout", "30s",
+		"--dev", "--data-dir", newDataDir(t), "--node-name", "n1", "--stop", "end", "--stop-timeout", "30s",
 		"--bind-addr", networktest.Address(t), "--http-addr", "127.0.0.1:0", "--rpc-port", networktest.Port(t),
 	}
 	if err := fs.Parse(append(common, flags...)); err != nil {
@@ -98,6 +98,23 @@ func devConfig(t *testing.T, flags ...string) config.Config {
 		t.Fatal(err)
 	}
 	return cfg
+}
+
+// newDataDir returns an empty data directory, whose supervisors end before the test removes it. A supervisor outlives
+// its agent and recreates its deleted files, which would make that removal fail.
+func newDataDir(t *testing.T) string {
+	dataDir := t.TempDir()
+	t.Cleanup(func() {
+		for _, dir := range supervisor.Dirs(dataDir) {
+			for end := time.Now().Add(timeout); supervisor.IsRunning(dir); time.Sleep(20 * time.Millisecond) {
+				if time.Now().After(end) {
+					t.Fatalf("the supervisor in %s does not end", dir)
+				}
+				_ = supervisor.Terminate(dir) // the loop checks its effect
+			}
+		}
+	})
+	return dataDir
 }
 
 func start(t *testing.T, cfg config.Config) *running {

@@ -49,7 +49,7 @@ func TestAFullTemporaryDirectoryMakesAMemberSick(t *testing.T) {
 	cfg.Dev = false
 	cfg.Server = true
 	cfg.BootstrapExpect = 1
-	cfg.DataDir = t.TempDir()
+	cfg.DataDir = newDataDir(t)
 	t.Setenv("TMPDIR", temp)
 	r := start(t, cfg)
 	r.becomesReady()

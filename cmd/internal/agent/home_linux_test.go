@@ -17,7 +17,7 @@ import (
 func (r *running) copyOf(cfg config.Config) config.Config {
 	from := cfg.DataDir
 	r.until("a copy", func() bool {
-		cfg.DataDir = r.t.TempDir()
+		cfg.DataDir = newDataDir(r.t)
 		return exec.Command("cp", "-a", from+"/.", cfg.DataDir).Run() == nil
 	})
 	return cfg

@@ -93,7 +93,7 @@ func workerConfig(t *testing.T, address, token string, flags ...string) config.C
 	config.Flags(fs)
 	err := fs.Parse(append([]string{
 		"--connect", address, "--connect-token-file", file, "--data-dir",
-		t.TempDir(), "--node-name", "w1", "--stop", "end",
+		newDataDir(t), "--node-name", "w1", "--stop", "end",
 	}, flags...))
 	cfg, _, invalid := config.Load(config.Source{Flags: fs, Folders: []string{}})
 	if err := errors.Join(err, invalid); err != nil {
@@ -407,7 +407,7 @@ func TestAWorkerWaitsForTheRestoreOfItsCluster_long(t *testing.T) {
 	snapshot := []byte(s.must("GET", "/v1/snapshot", nil))
 	rebuild := func() {
 		s.stopCleanly()
-		cfg.DataDir = t.TempDir()
+		cfg.DataDir = newDataDir(t)
 		s = startGuarded(t, cfg)[0]
 	}
 

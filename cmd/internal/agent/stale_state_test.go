@@ -127,7 +127,7 @@ func TestReplacementAtOldAddress_long(t *testing.T) {
 	third.stopCleanly()
 	next := cfgs[2]
 	next.NodeName = "m5"
-	next.DataDir = t.TempDir()
+	next.DataDir = newDataDir(t)
 	replacement := startLeaderless(t, next)
 	replacement.becomesReady()
 	first.until("its vote", func() bool {
