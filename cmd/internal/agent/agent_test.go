@@ -106,12 +106,10 @@ func newDataDir(t *testing.T) string {
 	dataDir := t.TempDir()
 	t.Cleanup(func() {
 		for _, dir := range supervisor.Dirs(dataDir) {
-			for end := time.Now().Add(timeout); supervisor.IsRunning(dir); time.Sleep(20 * time.Millisecond) {
-				if time.Now().After(end) {
-					t.Fatalf("the supervisor in %s does not end", dir)
-				}
-				_ = supervisor.Terminate(dir) // the loop checks its effect
-			}
+			until(t, "the end of the supervisor in "+dir, func() bool {
+				_ = supervisor.Terminate(dir) // fails if the member never had one
+				return !supervisor.IsRunning(dir)
+			})
 		}
 	})
 	return dataDir
@@ -216,9 +214,15 @@ func (r *running) awaitExit() error {
 
 func (r *running) until(what string, done func() bool) {
 	r.t.Helper()
+	until(r.t, what, done)
+}
+
+// until waits for done to return true, and fails the test if that takes longer than timeout.
+func until(t *testing.T, what string, done func() bool) {
+	t.Helper()
 	for end := time.Now().Add(timeout); !done(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
-			r.t.Fatalf("timed out after %v waiting for: %s", timeout, what)
+			t.Fatalf("timed out after %v waiting for: %s", timeout, what)
 		}
 	}
 }
