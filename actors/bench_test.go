@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -23,11 +23,11 @@ func filledState(b *testing.B) *store.State {
 	}
 	b.Cleanup(func() { _ = state.Close() })
 	for i := range fleet {
-		job := orrery.Job{
+		job := job.Job{
 			Name: fmt.Sprintf("team-%d.report-%06d", i%50, i), Executor: "shell",
 			Schedule:       fmt.Sprintf("%d %d * * * *", i%60, i/60%60),
 			ExecutorConfig: map[string]string{"command": "/usr/local/bin/report"},
-		}.WithDefaults(orrery.ClusterConfig{})
+		}.WithDefaults(job.ClusterConfig{})
 		due := actortest.Epoch.Add(time.Duration(i%3600+1) * time.Second)
 		state.Apply(uint64(i+1), 1, &orrerypb.Entry{Term: 1, Commands: []*orrerypb.Command{{
 			AtNs: actortest.Epoch.UnixNano(),

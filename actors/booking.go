@@ -6,7 +6,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -22,15 +24,15 @@ const maxSource = 4096
 func (e jobEdit) book(r *orrerypb.Request, env Env) (*orrerypb.Command_Book, error) {
 	request := proto.CloneOf(r.GetBook())
 	request.Key = cmp.Or(request.Key, r.GetRequestId())
-	if err := orrery.CheckBookingKey(request.Key); err != nil {
+	if err := job.CheckBookingKey(request.Key); err != nil {
 		return nil, err
 	}
 	at := cmp.Or(wire.Time(request.AtNs), e.at)
 	switch {
 	case request.AtNs < 0 || at.Year() >= 2200:
-		return nil, orrery.Invalidf("at %s: expected a time from 1970 to 2199", at.Format(time.RFC3339))
+		return nil, check.Invalidf("at %s: expected a time from 1970 to 2199", at.Format(time.RFC3339))
 	case len(request.Source)+len(request.Member) > maxSource:
-		return nil, orrery.Invalidf("source: %d bytes: expected at most %d",
+		return nil, check.Invalidf("source: %d bytes: expected at most %d",
 			len(request.Source)+len(request.Member), maxSource)
 	}
 	command := &orrerypb.Book{Request: request, Base: e.Base()}
@@ -49,7 +51,7 @@ func (e jobEdit) book(r *orrerypb.Request, env Env) (*orrerypb.Command_Book, err
 }
 
 // holdingPauses returns the pauses in inForce that hold back the bookings of a job, or nil.
-func holdingPauses(env Env, inForce orrery.Pauses, job *orrery.Job) orrery.Pauses {
+func holdingPauses(env Env, inForce pause.Pauses, job *job.Job) pause.Pauses {
 	if inForce == nil || env.Knob(KnobBookInPause) {
 		return nil
 	}

@@ -8,8 +8,11 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -50,15 +53,15 @@ func TestABookingStartsAtItsTimeUnderAnyLeader(t *testing.T) {
 	w.log.lead()
 	w.until("6 09:00")
 	w.wantBooked("moved 2 13:00, late 3 14:00")
-	if x := w.state.Executions([]orrery.ExecutionID{2})[0].Execution; orrery.Date(x.Date).String() != "2026-03-04" {
+	if x := w.state.Executions([]execution.ID{2})[0].Execution; schedule.Date(x.Date).String() != "2026-03-04" {
 		t.Errorf("its date is not that of the job's zone: %v", x)
 	}
 }
 
 func TestBookingsWaitForRoom(t *testing.T) {
-	w, job := newWeekHarness(t), shell("a", "@manually")
-	job.Overlap = uint32(orrery.OverlapSkip)
-	w.do(putJob(job), bookAt("first", "2 12:00"), bookAt("second", "2 12:00"))
+	w, j := newWeekHarness(t), shell("a", "@manually")
+	j.Overlap = uint32(job.OverlapSkip)
+	w.do(putJob(j), bookAt("first", "2 12:00"), bookAt("second", "2 12:00"))
 	if a := w.try(book(&orrerypb.BookRequest{Name: "a", Key: "message", NeedsRoom: true})); !a.NoRoom {
 		t.Errorf("a message was answered %v", a)
 	}
@@ -74,7 +77,7 @@ func TestPausesHoldBookingsBack(t *testing.T) {
 		KnobBookInPause: "dated 2 14:00, now 2 15:00",
 	} {
 		w := newWeekHarness(t, knob)
-		w.do(putJob(shell("a", "@manually")), putPause(afternoon(orrery.MissedSkip)), bookAt("dated", "2 14:00"))
+		w.do(putJob(shell("a", "@manually")), putPause(afternoon(pause.MissedSkip)), bookAt("dated", "2 14:00"))
 		w.until("2 15:00")
 		w.do(book(&orrerypb.BookRequest{Name: "a", Key: "now"}))
 		w.until("2 17:00")
@@ -83,21 +86,21 @@ func TestPausesHoldBookingsBack(t *testing.T) {
 	w := newWeekHarness(t)
 	w.do(
 		putJob(shell("a", "0 0 9 * *")),
-		putPause(afternoon(orrery.MissedSkip)),
+		putPause(afternoon(pause.MissedSkip)),
 		bookAt("resumed", "2 14:00"),
 		bookAt("global", "2 15:30"),
 	)
 	w.until("2 15:00")
-	w.do(resumePause("p", orrery.MissedDefault), pauseCluster(true))
+	w.do(resumePause("p", pause.MissedDefault), pauseCluster(true))
 	w.until("2 16:00")
 	w.do(pauseCluster(false))
 	w.wantBooked("resumed 2 15:00, global 2 16:00")
 }
 
 func TestABookingThatCannotRunIsRefused(t *testing.T) {
-	w, job := newWeekHarness(t), shell("a", "")
-	job.Params = map[string]*orrerypb.Param{"customer": {Type: uint32(orrery.ParamNumber)}}
-	w.do(putJob(job))
+	w, j := newWeekHarness(t), shell("a", "")
+	j.Params = map[string]*orrerypb.Param{"customer": {Type: uint32(job.ParamNumber)}}
+	w.do(putJob(j))
 	good := &orrerypb.Values{Plain: map[string]string{"customer": "42"}}
 	for text, request := range map[string]*orrerypb.BookRequest{
 		"customer":     {Name: "a"},
@@ -110,7 +113,7 @@ func TestABookingThatCannotRunIsRefused(t *testing.T) {
 		}
 	}
 	w.do(book(&orrerypb.BookRequest{Name: "a", Unchecked: true}), book(&orrerypb.BookRequest{Name: "a", Values: good}))
-	if x := w.state.Executions([]orrery.ExecutionID{2}); len(x) != 1 || x[0].Execution.Given.Plain["customer"] != "42" {
+	if x := w.state.Executions([]execution.ID{2}); len(x) != 1 || x[0].Execution.Given.Plain["customer"] != "42" {
 		t.Errorf("without a key, each request must count, with its values: %v", x)
 	}
 }
@@ -133,9 +136,9 @@ func bookRun(draw func(int) int, n int, knob string) error {
 	if knob != "" {
 		c.state.Mutate(knob)
 	}
-	job := shell("a", "@every 20s")
-	job.Overlap = uint32(orrery.OverlapSkip)
-	c.must(putJob(job))
+	j := shell("a", "@every 20s")
+	j.Overlap = uint32(job.OverlapSkip)
+	c.must(putJob(j))
 	asked := map[uint64]string{}
 	end := func() {
 		for _, x := range c.state.Ready(0, 1) {
@@ -153,7 +156,7 @@ func bookRun(draw func(int) int, n int, knob string) error {
 		case 2:
 			end()
 		case 3:
-			c.ask("m1", putPause(orrery.Pause{
+			c.ask("m1", putPause(pause.Pause{
 				Name:  "p",
 				From:  c.now(),
 				Until: c.now().Add(5 * time.Second),

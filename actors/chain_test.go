@@ -6,8 +6,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -18,7 +19,7 @@ func chainRun(draw func(int) int, n int, knobs ...string) error {
 	c := newServerHarness(draw, knobs...)
 	defer c.state.Close()
 	child := shell("child", "")
-	child.Needs = []*orrerypb.Need{{Job: "parent", On: uint32(orrery.NeedAlways)}}
+	child.Needs = []*orrerypb.Need{{Job: "parent", On: uint32(job.NeedAlways)}}
 	c.must(putJob(shell("parent", "@manually")))
 	c.must(putJob(child))
 	var runs []uint64
@@ -54,7 +55,7 @@ func (c *serverHarness) checkChain() {
 		switch {
 		case e.GetKind() == store.EventExecutionClosed && e.GetJob() == "parent":
 			ended[e.GetExecution()] = true
-		case e.GetKind() == store.EventExecutionCreated && orrery.CauseKind(e.GetCause()) == orrery.CauseChain:
+		case e.GetKind() == store.EventExecutionCreated && execution.CauseKind(e.GetCause()) == execution.CauseChain:
 			if !ended[e.GetParent()] {
 				c.breach("the child of execution %d ran before it had ended", e.GetParent())
 			}

@@ -10,8 +10,9 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -37,9 +38,9 @@ type clusterHarness struct {
 	members []*clusterMember
 	asked   uint64
 	granted map[uint64]map[string]bool // by term: members that were granted a lease
-	started map[orrery.Fence]int
+	started map[execution.Fence]int
 	running []*fakeProcess
-	truth   map[orrery.Fence]orrery.Result
+	truth   map[execution.Fence]execution.Result
 	cooled  bool // no more faults
 	endless bool // processes do not end by themselves
 	probes  map[Probe]int
@@ -74,22 +75,22 @@ const (
 	clusterGrace     = time.Second
 )
 
-func clusterJobs() []orrery.Job {
-	retry := orrery.Retry{Max: 3, Backoff: orrery.Backoff{Initial: time.Second, Max: 2 * time.Second}}
-	return []orrery.Job{
+func clusterJobs() []job.Job {
+	retry := job.Retry{Max: 3, Backoff: job.Backoff{Initial: time.Second, Max: 2 * time.Second}}
+	return []job.Job{
 		{Name: "once", Retry: retry},
-		{Name: "alone", Overlap: orrery.OverlapSkip, OnLost: orrery.OnLostFail},
-		{Name: "web", Tags: map[string]string{"role": "web:2"}, Retry: retry, Overlap: orrery.OverlapQueue},
-		{Name: "call", Delivery: orrery.DeliveryAtLeastOnce, Retry: retry},
-		{Name: "tick", Schedule: "@every 3s", Retry: retry, Overlap: orrery.OverlapSkip},
+		{Name: "alone", Overlap: job.OverlapSkip, OnLost: job.OnLostFail},
+		{Name: "web", Tags: map[string]string{"role": "web:2"}, Retry: retry, Overlap: job.OverlapQueue},
+		{Name: "call", Delivery: job.DeliveryAtLeastOnce, Retry: retry},
+		{Name: "tick", Schedule: "@every 3s", Retry: retry, Overlap: job.OverlapSkip},
 	}
 }
 
 func newClusterHarness(draw func(int) int, knobs ...string) *clusterHarness {
 	f := &clusterHarness{
 		draw: draw, actors: make(map[Address]*actortest.Env), cut: make(map[[2]string]time.Duration),
-		granted: make(map[uint64]map[string]bool), started: make(map[orrery.Fence]int),
-		truth: make(map[orrery.Fence]orrery.Result), probes: make(map[Probe]int),
+		granted: make(map[uint64]map[string]bool), started: make(map[execution.Fence]int),
+		truth: make(map[execution.Fence]execution.Result), probes: make(map[Probe]int),
 	}
 	f.log = &clusterLog{f: f, requests: make(map[uint64]bool)}
 	for _, name := range []string{"m1", "m2", "m3"} {
@@ -201,9 +202,9 @@ func (f *clusterHarness) route(from string, s actortest.Message) {
 		}
 		f.granted[m.GetTerm()][to.Member] = true
 	case *orrerypb.AttemptDoneAck:
-		f.acknowledges(orrery.Fence(m.GetFence()))
+		f.acknowledges(execution.Fence(m.GetFence()))
 	case *orrerypb.AttemptRefused:
-		f.refuses(from, orrery.Fence(m.GetAttempt().GetFence()))
+		f.refuses(from, execution.Fence(m.GetAttempt().GetFence()))
 	}
 	if to.Member == from {
 		f.post(to, s.Msg)
@@ -213,7 +214,7 @@ func (f *clusterHarness) route(from string, s actortest.Message) {
 }
 
 // refuses judges that a member calls an attempt over.
-func (f *clusterHarness) refuses(member string, fence orrery.Fence) {
+func (f *clusterHarness) refuses(member string, fence execution.Fence) {
 	a := attemptsOf(f.servers[f.log.leader])[fence]
 	if a != nil && a.GetOutcome() == 0 && fence < f.member(member).x.floor && f.started[fence] == 0 {
 		f.breach("%s calls fence %d over, which never started", member, fence)
@@ -227,19 +228,19 @@ func (f *clusterHarness) begins(m *clusterMember, p *fakeProcess) {
 	if f.started[p.fence] > 1 {
 		f.breach("fence %d was started twice", p.fence)
 	}
-	job := clusterJobs()[slices.IndexFunc(clusterJobs(), func(j orrery.Job) bool { return j.Name == run.GetJob() })]
-	if !job.Placement(orrery.ClusterConfig{}).Matches(m.Tags) {
-		f.breach("%s was started on %s, which does not match", job.Name, m.Name)
+	def := clusterJobs()[slices.IndexFunc(clusterJobs(), func(j job.Job) bool { return j.Name == run.GetJob() })]
+	if !def.Placement(job.ClusterConfig{}).Matches(m.Tags) {
+		f.breach("%s was started on %s, which does not match", def.Name, m.Name)
 	}
 	for _, other := range f.running {
 		o := other.start.Run
 		twin := o.GetAttempt().GetExecution() == run.GetAttempt().GetExecution() &&
 			o.GetAttempt().GetSlot() == run.GetAttempt().GetSlot()
 		if twin && run.GetExclusive() {
-			f.breach("attempts %v and %v of %s run at once", o.GetAttempt(), run.GetAttempt(), job.Name)
+			f.breach("attempts %v and %v of %s run at once", o.GetAttempt(), run.GetAttempt(), def.Name)
 		}
-		if job.Overlap == orrery.OverlapSkip && o.GetJob() == job.Name && !twin {
-			f.breach("executions %v and %v of %s run at once", o.GetAttempt(), run.GetAttempt(), job.Name)
+		if def.Overlap == job.OverlapSkip && o.GetJob() == def.Name && !twin {
+			f.breach("executions %v and %v of %s run at once", o.GetAttempt(), run.GetAttempt(), def.Name)
 		}
 	}
 	f.running = append(f.running, p)
@@ -253,26 +254,26 @@ func (f *clusterHarness) ends(p *fakeProcess) {
 }
 
 // acknowledges checks an acknowledgement: some server must have applied the result.
-func (f *clusterHarness) acknowledges(fence orrery.Fence) {
+func (f *clusterHarness) acknowledges(fence execution.Fence) {
 	if a := f.record(fence); a == nil || a.GetResult() == nil {
 		f.breach("the result of fence %d was acknowledged and is not in the state", fence)
 	}
 }
 
 // record is an attempt as the server that is ahead knows it.
-func (f *clusterHarness) record(fence orrery.Fence) *orrerypb.AttemptRecord {
+func (f *clusterHarness) record(fence execution.Fence) *orrerypb.AttemptRecord {
 	ahead := slices.MaxFunc(f.servers, func(a, b *clusterServer) int {
 		return int(a.state.Index()) - int(b.state.Index())
 	})
 	return attemptsOf(ahead)[fence]
 }
 
-func attemptsOf(s *clusterServer) map[orrery.Fence]*orrerypb.AttemptRecord {
-	attempts := make(map[orrery.Fence]*orrerypb.AttemptRecord)
+func attemptsOf(s *clusterServer) map[execution.Fence]*orrerypb.AttemptRecord {
+	attempts := make(map[execution.Fence]*orrerypb.AttemptRecord)
 	for _, x := range executionsOf(s) {
 		for _, slot := range x.GetSlots() {
 			for _, a := range slot.GetAttempts() {
-				attempts[orrery.Fence(a.GetFence())] = a
+				attempts[execution.Fence(a.GetFence())] = a
 			}
 		}
 	}
@@ -366,7 +367,7 @@ func (f *clusterHarness) supervise() {
 	m := f.members[f.draw(3)]
 	if running := m.sup.running(); len(running) > 0 && !f.endless && f.draw(5) == 0 {
 		p := running[f.draw(len(running))]
-		m.sup.end(p, orrery.Result{Succeeded: f.draw(3) > 0, ExitCode: int(p.fence), Reason: orrery.ReasonExit})
+		m.sup.end(p, execution.Result{Succeeded: f.draw(3) > 0, ExitCode: int(p.fence), Reason: execution.ReasonExit})
 	}
 	if len(m.sup.answers) > 0 {
 		f.post(Address{Member: m.Name, Actor: ExecutorName}, m.sup.answers[0])
@@ -503,7 +504,7 @@ type clusterEntry struct {
 func (l *clusterLog) setUp() {
 	entry := &orrerypb.Entry{Commands: []*orrerypb.Command{{Body: &orrerypb.Command_SetClusterConfig{
 		SetClusterConfig: &orrerypb.SetClusterConfig{
-			Config: wire.FromConfig(orrery.ClusterConfig{LostAfter: clusterLostAfter}),
+			Config: wire.FromConfig(job.ClusterConfig{LostAfter: clusterLostAfter}),
 		},
 	}}}}
 	for _, job := range clusterJobs() {
@@ -648,7 +649,7 @@ func (f *clusterHarness) quiet() bool { return f.unrest() == "" }
 func (f *clusterHarness) unrest() string {
 	s := f.servers[f.log.leader]
 	for _, x := range executionsOf(s) {
-		if x.GetOutcome() == uint32(orrery.OutcomeNone) {
+		if x.GetOutcome() == uint32(execution.OutcomeNone) {
 			return fmt.Sprintf("execution %v is open", x)
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/instrument"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -35,7 +35,7 @@ const (
 
 const knobCountCopies = "count-copies"
 
-var comparerKnobs = orrery.Knobs{
+var comparerKnobs = instrument.Knobs{
 	{Name: KnobSkipWrite, Component: "Store", Breaks: "the server m1 does not apply the writing of a job named skipped-by-m1, and the leader that of skipped-by-leader"},
 	{
 		Name:      KnobIgnoreDivergence,

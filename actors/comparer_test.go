@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -305,7 +305,7 @@ func TestADivergedStoreNeitherAnswersNorLeads(t *testing.T) {
 			ReplyTo: GatewayName,
 			Request: &orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}},
 		})
-		return env.Taken()[0].Msg.(ReadDone).Response.GetAnswer().GetCode() == string(orrery.Unavailable)
+		return env.Taken()[0].Msg.(ReadDone).Response.GetAnswer().GetCode() == string(check.Unavailable)
 	}
 	env.Give(store.LeadershipGained{Term: 2})
 	if sent := env.Taken(); sent != nil || log.transfers != 1 || !refused() {

@@ -5,9 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/health"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/message"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -20,17 +21,17 @@ type beat struct{ n uint64 }
 
 // AttemptBegun is emitted when a process is passed to the Supervisor.
 type AttemptBegun struct {
-	Attempt orrery.AttemptID
-	Fence   orrery.Fence
+	Attempt execution.AttemptID
+	Fence   execution.Fence
 	Job     string
 }
 
 // AttemptEnded is emitted when a process has ended, before the leader is notified.
 type AttemptEnded struct {
-	Attempt orrery.AttemptID
-	Fence   orrery.Fence
+	Attempt execution.AttemptID
+	Fence   execution.Fence
 	Job     string
-	Result  orrery.Result
+	Result  execution.Result
 }
 
 // Drain stops new attempts for a member, because its agent is about to stop or its operator
@@ -82,7 +83,7 @@ type ExecutorBoot struct {
 	PreparesCalls bool // the host handles CallsExpected
 
 	RunAs  string            // the users that it runs jobs as, comma-separated; "": the agent's
-	OnlySu string            // see [orrery.Candidate]
+	OnlySu string            // see [placement.Candidate]
 	Tags   map[string]string // until the Roster reports others
 	Scoped bool              // as in the last ScopesChanged
 }
@@ -153,11 +154,11 @@ type Executor struct {
 	drainSeq uint64 // seq of the first heartbeat that reported the drain; 0: none, or it was granted
 	stopBeat func()
 
-	attempts map[orrery.Fence]*held
-	busy     int                     // the cost of those that have not ended
-	over     map[orrery.Fence]ending // not below floor
-	resends  actor.Resends           // of results
-	floor    orrery.Fence            // lower fences that are not held are over
+	attempts map[execution.Fence]*held
+	busy     int                        // the cost of those that have not ended
+	over     map[execution.Fence]ending // not below floor
+	resends  actor.Resends              // of results
+	floor    execution.Fence            // lower fences that are not held are over
 }
 
 // held is an attempt that was passed to the supervisor.
@@ -168,7 +169,7 @@ type held struct {
 	ended    bool                 // its result is sent until acknowledged
 	reported bool                 // the result was sent at least once
 	fresh    bool                 // it was first sent since the last heartbeat
-	result   orrery.Result
+	result   execution.Result
 }
 
 // ending says why a fence is over.
@@ -183,10 +184,10 @@ const (
 func NewExecutor(env Env, _ store.Disk, sup Supervisor, boot ExecutorBoot) *Executor {
 	return &Executor{
 		env: env, sup: sup, boot: boot,
-		every:    orrery.ClusterConfig{}.WithDefaults().HeartbeatEvery,
+		every:    job.ClusterConfig{}.WithDefaults().HeartbeatEvery,
 		stopBeat: func() {},
-		attempts: make(map[orrery.Fence]*held),
-		over:     make(map[orrery.Fence]ending),
+		attempts: make(map[execution.Fence]*held),
+		over:     make(map[execution.Fence]ending),
 		resends:  make(actor.Resends),
 	}
 }
@@ -253,7 +254,7 @@ func (x *Executor) Receive(msg any) {
 	case *orrerypb.UpdateAttempt:
 		x.updateAttempt(m)
 	case *orrerypb.AttemptDoneAck:
-		x.acknowledged(orrery.Fence(m.GetFence()))
+		x.acknowledged(execution.Fence(m.GetFence()))
 	case ProcessStarted:
 		x.meter.Started()
 		x.processStarted(m.Fence)
@@ -429,13 +430,13 @@ func (x *Executor) granted(m *orrerypb.HeartbeatGranted) {
 	}
 	opened := !x.hasLease()
 	x.session = m.GetSession()
-	x.leaseEnd = x.grantedAt + time.Duration(m.GetLostAfterNs()) - orrery.LeaseMargin
+	x.leaseEnd = x.grantedAt + time.Duration(m.GetLostAfterNs()) - job.LeaseMargin
 	if every := time.Duration(m.GetHeartbeatEveryNs()); every > 0 {
 		x.every = every
 	}
 	x.updateLease()
 	x.adoptTime(m)
-	x.advanceFloor(orrery.Fence(m.GetFenceFloor()))
+	x.advanceFloor(execution.Fence(m.GetFenceFloor()))
 	if m.GetScoped() != x.boot.Scoped {
 		x.boot.Scoped = m.GetScoped()
 		x.env.Emit(ScopesChanged{x.boot.Scoped})
@@ -450,10 +451,10 @@ func (x *Executor) granted(m *orrerypb.HeartbeatGranted) {
 }
 
 // advanceFloor forgets the fences that the leader declares over.
-func (x *Executor) advanceFloor(floor orrery.Fence) {
+func (x *Executor) advanceFloor(floor execution.Fence) {
 	if floor > x.floor {
 		x.floor = floor
-		maps.DeleteFunc(x.over, func(f orrery.Fence, _ ending) bool { return f < floor })
+		maps.DeleteFunc(x.over, func(f execution.Fence, _ ending) bool { return f < floor })
 	}
 }
 
@@ -491,7 +492,7 @@ func (x *Executor) send(msg any) {
 }
 
 // fences returns the held fences, oldest first.
-func (x *Executor) fences() []orrery.Fence { return slices.Sorted(maps.Keys(x.attempts)) }
+func (x *Executor) fences() []execution.Fence { return slices.Sorted(maps.Keys(x.attempts)) }
 
 // ClockCompared is emitted when the deviation of a member's wall clock from the cluster's time
 // has changed.

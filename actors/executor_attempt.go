@@ -4,9 +4,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -34,7 +36,7 @@ func (x *Executor) runAttempt(m *orrerypb.RunAttempt) {
 		return
 	}
 	if !x.canAccept(m.GetExecutor()) || !x.inScope(m) {
-		x.bar(m.GetAttempt(), orrery.ReasonRefused)
+		x.bar(m.GetAttempt(), execution.ReasonRefused)
 		return
 	}
 	x.start(m)
@@ -44,9 +46,9 @@ func (x *Executor) runAttempt(m *orrerypb.RunAttempt) {
 // does not have. It never started if the supervisor has outlived that incarnation; otherwise it may have.
 func (x *Executor) refuseForeign(ref *orrerypb.AttemptRef, incarnation uint64) {
 	if slices.Contains(x.boot.Former, incarnation) {
-		x.refuse(ref, orrery.ReasonRefused)
+		x.refuse(ref, execution.ReasonRefused)
 	} else {
-		x.refuse(ref, orrery.ReasonRestarted)
+		x.refuse(ref, execution.ReasonRestarted)
 	}
 }
 
@@ -61,7 +63,7 @@ func (x *Executor) runAgain(h *held) {
 }
 
 // isOver reports whether a fence that is not held is over.
-func (x *Executor) isOver(fence orrery.Fence) bool {
+func (x *Executor) isOver(fence execution.Fence) bool {
 	_, remembered := x.over[fence]
 	return remembered || fence < x.floor
 }
@@ -70,10 +72,10 @@ func (x *Executor) isOver(fence orrery.Fence) bool {
 // attempt's result, so the leader only asks again after an older state was restored.
 func (x *Executor) answerOver(ref *orrerypb.AttemptRef) {
 	x.env.Emit(ProbeFenceOver)
-	if how, remembered := x.over[orrery.Fence(ref.GetFence())]; remembered && how == barred {
-		x.refuse(ref, orrery.ReasonRefused)
+	if how, remembered := x.over[execution.Fence(ref.GetFence())]; remembered && how == barred {
+		x.refuse(ref, execution.ReasonRefused)
 	} else {
-		x.refuse(ref, orrery.ReasonRestarted)
+		x.refuse(ref, execution.ReasonRestarted)
 	}
 }
 
@@ -88,13 +90,13 @@ func (x *Executor) offers(executor string) bool {
 
 func (x *Executor) costOf(h *held) int {
 	executor := h.run.GetExecutor()
-	pods := executor == orrery.ExecutorKubernetes && !jobs.HasKubernetesPlugin(x.boot.Executors)
-	return actor.ChargedCost(jobs.CostOf(executor, pods), x.boot.DenseCalls)
+	pods := executor == option.ExecutorKubernetes && !job.HasKubernetesPlugin(x.boot.Executors)
+	return actor.ChargedCost(job.CostOf(executor, pods), x.boot.DenseCalls)
 }
 
 // admits reports whether a scope lets its jobs run on this member.
 func (x *Executor) admits(c *orrerypb.Confinement) bool {
-	return x.boot.NoParams || wire.ToConfinement(c).Admits(orrery.Candidate{Tags: x.boot.Tags, RunAs: x.boot.RunAs})
+	return x.boot.NoParams || wire.ToConfinement(c).Admits(placement.Candidate{Tags: x.boot.Tags, RunAs: x.boot.RunAs})
 }
 
 // expectCalls passes on the calls of a burst that this member would accept.
@@ -145,22 +147,22 @@ func (x *Executor) cancelAttempt(m *orrerypb.CancelAttempt) {
 		x.refuseForeign(m.GetAttempt(), m.GetIncarnation())
 	case h == nil:
 		x.env.Emit(ProbeCancelBeforeRun)
-		x.bar(m.GetAttempt(), orrery.Reason(m.GetReason()))
+		x.bar(m.GetAttempt(), execution.Reason(m.GetReason()))
 	case h.ended:
 		x.reportDone(h)
 	case !h.ending:
 		h.ending = true
-		x.sup.End(fence, orrery.Reason(m.GetReason()))
+		x.sup.End(fence, execution.Reason(m.GetReason()))
 	}
 }
 
 // bar ensures that a fence never starts here, and reports that.
-func (x *Executor) bar(ref *orrerypb.AttemptRef, reason orrery.Reason) {
-	x.over[orrery.Fence(ref.GetFence())] = barred
+func (x *Executor) bar(ref *orrerypb.AttemptRef, reason execution.Reason) {
+	x.over[execution.Fence(ref.GetFence())] = barred
 	x.refuse(ref, reason)
 }
 
-func (x *Executor) refuse(ref *orrerypb.AttemptRef, reason orrery.Reason) {
+func (x *Executor) refuse(ref *orrerypb.AttemptRef, reason execution.Reason) {
 	x.send(&orrerypb.AttemptRefused{
 		Term: x.term, Attempt: ref, Member: x.env.Self(), Incarnation: x.env.Incarnation(), Reason: string(reason),
 	})
@@ -182,9 +184,9 @@ func (x *Executor) updateAttempt(m *orrerypb.UpdateAttempt) {
 
 // processStarted only matters for a start that the previous agent requested and that was still
 // pending when this one booted: the attempt has since been declared over.
-func (x *Executor) processStarted(fence orrery.Fence) {
+func (x *Executor) processStarted(fence execution.Fence) {
 	if h := x.attempts[fence]; h == nil || h.ended {
-		x.sup.End(fence, orrery.ReasonRestarted)
+		x.sup.End(fence, execution.ReasonRestarted)
 	}
 }
 
@@ -215,13 +217,13 @@ func (x *Executor) processEnded(m ProcessEnded) {
 }
 
 // acknowledged forgets a result that is in the state. Only the fence is remembered.
-func (x *Executor) acknowledged(fence orrery.Fence) {
+func (x *Executor) acknowledged(fence execution.Fence) {
 	if h := x.attempts[fence]; h != nil && h.ended {
 		x.forget(fence)
 	}
 }
 
-func (x *Executor) forget(fence orrery.Fence) {
+func (x *Executor) forget(fence execution.Fence) {
 	delete(x.attempts, fence)
 	x.sup.Forget(fence)
 	if fence >= x.floor {
@@ -255,7 +257,7 @@ func (x *Executor) reportDone(h *held) {
 		Refused:     refused,
 	})
 	if x.env.Knob(KnobDropResult) {
-		x.forget(orrery.Fence(h.run.GetAttempt().GetFence()))
+		x.forget(execution.Fence(h.run.GetAttempt().GetFence()))
 	}
 }
 
@@ -269,7 +271,7 @@ func (x *Executor) recover() {
 		} else {
 			x.busy += x.costOf(h)
 		}
-		x.attempts[orrery.Fence(p.Run.GetAttempt().GetFence())] = h
+		x.attempts[execution.Fence(p.Run.GetAttempt().GetFence())] = h
 	}
 	x.boot.Records = nil
 	x.boot.Processes = nil

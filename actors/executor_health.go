@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/internal/message"
 )
@@ -46,7 +46,7 @@ func (x *Executor) observeHealth(m message.HealthObserved) {
 
 // noteRefusal makes the member sick, because its supervisor has refused a start with the given result. A refusal
 // that concerns only containers or one pod leaves the member healthy.
-func (x *Executor) noteRefusal(result orrery.Result) {
+func (x *Executor) noteRefusal(result execution.Result) {
 	x.env.Emit(probeStartRefused)
 	if bytes.HasPrefix(result.Output, []byte(health.NoEnginePhrase)) || isUnstartedPod(result) {
 		return
@@ -55,22 +55,22 @@ func (x *Executor) noteRefusal(result orrery.Result) {
 	x.reportHealth()
 }
 
-func isUnstartedPod(refusal orrery.Result) bool {
+func isUnstartedPod(refusal execution.Result) bool {
 	return bytes.HasPrefix(refusal.Output, []byte(health.UnstartedPhrase))
 }
 
 // isRefusal reports whether a result says that the machine could not start the attempt; see [ProcessEnded]. A
 // result without a cause only repeats the reason that was given to [Supervisor.End].
-func isRefusal(result orrery.Result) bool {
-	return result.Reason == orrery.ReasonRefused && result.Started.IsZero() && len(result.Output) > 0
+func isRefusal(result execution.Result) bool {
+	return result.Reason == execution.ReasonRefused && result.Started.IsZero() && len(result.Output) > 0
 }
 
 // asFailedStart returns the result that the leader gets for a refusal. The state records this result if it does not
 // place the attempt again: after too many refusals, or because a server's release knows no refusals.
-func (x *Executor) asFailedStart(refusal orrery.Result) orrery.Result {
+func (x *Executor) asFailedStart(refusal execution.Result) execution.Result {
 	output := refusal.Output
 	if !isUnstartedPod(refusal) {
 		output = fmt.Appendf(nil, "%s cannot start jobs: %s", x.env.Self(), refusal.Output)
 	}
-	return orrery.Result{Reason: orrery.ReasonStartFailed, ExitCode: exitNotStarted, Finished: refusal.Finished, Output: output}
+	return execution.Result{Reason: execution.ReasonStartFailed, ExitCode: exitNotStarted, Finished: refusal.Finished, Output: output}
 }

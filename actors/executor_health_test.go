@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/internal/message"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -30,13 +30,13 @@ func TestARefusedStartMakesAMemberSickForAWhile(t *testing.T) {
 	b.lead(benchTerm)
 	b.run(1)
 	b.Taken()
-	b.Give(ProcessEnded{1, orrery.Result{Reason: orrery.ReasonRefused, Output: []byte("too many open files")}})
+	b.Give(ProcessEnded{1, execution.Result{Reason: execution.ReasonRefused, Output: []byte("too many open files")}})
 	sent := b.Taken()
 	if first, _ := sent[0].Msg.(*orrerypb.Heartbeat); first.GetTrouble() != string(health.StartsFail) {
 		t.Fatalf("sent %v, want the sickness before the result", sent)
 	}
-	done := doneOf(1, 1, orrery.Result{
-		Reason: orrery.ReasonStartFailed, ExitCode: 127, Output: []byte("m1 cannot start jobs: too many open files"),
+	done := doneOf(1, 1, execution.Result{
+		Reason: execution.ReasonStartFailed, ExitCode: 127, Output: []byte("m1 cannot start jobs: too many open files"),
 	})
 	done.Refused = true
 	b.want(sent[1:], done)
@@ -52,7 +52,7 @@ func TestAnUnreachableEngineMakesNoMemberSick(t *testing.T) {
 	b.lead(benchTerm)
 	b.run(1)
 	cause := health.NoEnginePhrase + ": connection refused"
-	b.Give(ProcessEnded{1, orrery.Result{Reason: orrery.ReasonRefused, Output: []byte(cause)}})
+	b.Give(ProcessEnded{1, execution.Result{Reason: execution.ReasonRefused, Output: []byte(cause)}})
 	done := actortest.OfType[*orrerypb.AttemptDone](b.Taken())
 	if !done[0].GetRefused() || b.x.health.IsSick() {
 		t.Errorf("sent %v, and the health is %v", done, b.x.health)
@@ -60,9 +60,9 @@ func TestAnUnreachableEngineMakesNoMemberSick(t *testing.T) {
 }
 
 func TestOtherUnstartedAttemptsMakeNoMemberSick(t *testing.T) {
-	for name, result := range map[string]orrery.Result{
-		"a missing program":       {Reason: orrery.ReasonStartFailed, Output: []byte("no such file")},
-		"cancelled by the leader": {Reason: orrery.ReasonRefused},
+	for name, result := range map[string]execution.Result{
+		"a missing program":       {Reason: execution.ReasonStartFailed, Output: []byte("no such file")},
+		"cancelled by the leader": {Reason: execution.ReasonRefused},
 	} {
 		b := newExecutorHarness(t)
 		b.lead(benchTerm)
@@ -79,7 +79,7 @@ func TestTroubleWithPodsMakesNoMemberSick(t *testing.T) {
 	b.lead(benchTerm)
 	b.run(1)
 	cause := health.UnstartedPhrase + ": it was evicted"
-	b.Give(ProcessEnded{1, orrery.Result{Reason: orrery.ReasonRefused, Output: []byte(cause)}})
+	b.Give(ProcessEnded{1, execution.Result{Reason: execution.ReasonRefused, Output: []byte(cause)}})
 	done := actortest.OfType[*orrerypb.AttemptDone](b.Taken())[0]
 	if !done.GetRefused() || string(done.GetResult().GetOutput()) != cause {
 		t.Errorf("sent %v", done)

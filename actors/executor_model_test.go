@@ -9,8 +9,9 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -35,10 +36,10 @@ type post struct {
 	leases      map[[2]uint64]time.Duration // by term and session: end of the longest lease that was delivered
 	begun       map[uint64]int
 	barred      map[uint64]bool
-	truth       map[uint64]orrery.Result // of processes that ended by themselves or were ended
-	lostResults map[uint64]bool          // fences whose result was lost with the whole machine
-	acked       map[uint64]bool          // acknowledged on the wire
-	pending     map[uint64]bool          // acknowledgements delivered
+	truth       map[uint64]execution.Result // of processes that ended by themselves or were ended
+	lostResults map[uint64]bool             // fences whose result was lost with the whole machine
+	acked       map[uint64]bool             // acknowledged on the wire
+	pending     map[uint64]bool             // acknowledgements delivered
 
 	verdict
 }
@@ -52,7 +53,7 @@ func newPost(draw func(int) int, knobs ...string) *post {
 		draw: draw, env: env, sup: newFakeSupervisor(env.Boot),
 		assigned: make(map[uint64]*orrerypb.RunAttempt), heard: make(map[uint64]bool),
 		leases: make(map[[2]uint64]time.Duration), begun: make(map[uint64]int), barred: make(map[uint64]bool),
-		truth: make(map[uint64]orrery.Result), lostResults: make(map[uint64]bool),
+		truth: make(map[uint64]execution.Result), lostResults: make(map[uint64]bool),
 		acked: make(map[uint64]bool), pending: make(map[uint64]bool),
 	}
 	env.OnSend = func(s actortest.Message) { p.wire(s.Msg) }
@@ -105,7 +106,7 @@ func (p *post) wire(msg any) {
 		}
 	case *orrerypb.AttemptRefused:
 		fence := m.GetAttempt().GetFence()
-		if p.begun[fence] > 0 && p.sup.processes[orrery.Fence(fence)] != nil {
+		if p.begun[fence] > 0 && p.sup.processes[execution.Fence(fence)] != nil {
 			p.breach("fence %d was refused while its process is known", fence)
 		}
 		p.barred[fence] = true
@@ -122,10 +123,10 @@ func (p *post) checkResult(m *orrerypb.AttemptDone) {
 		return // the state has it: repeating it is harmless
 	}
 	if !ended {
-		if m.GetResult().GetReason() != string(orrery.ReasonRestarted) {
+		if m.GetResult().GetReason() != string(execution.ReasonRestarted) {
 			p.breach("fence %d has no result and was reported as %v", fence, m.GetResult())
 		}
-		if f := p.sup.processes[orrery.Fence(fence)]; f != nil && !f.ended {
+		if f := p.sup.processes[execution.Fence(fence)]; f != nil && !f.ended {
 			p.breach("fence %d runs and was reported as never started", fence)
 		}
 	} else if !proto.Equal(m.GetResult(), wire.FromResult(truth)) {
@@ -249,7 +250,7 @@ func (p *post) deliver() {
 func (p *post) bring(msg any) {
 	if g, ok := msg.(*orrerypb.HeartbeatGranted); ok && g.GetIncarnation() == p.env.Starts {
 		key := [2]uint64{g.GetTerm(), g.GetSession()}
-		p.leases[key] = max(p.leases[key], time.Duration(g.GetSentNs()+g.GetLostAfterNs())-orrery.LeaseMargin)
+		p.leases[key] = max(p.leases[key], time.Duration(g.GetSentNs()+g.GetLostAfterNs())-job.LeaseMargin)
 	}
 	if a, ok := msg.(*orrerypb.AttemptDoneAck); ok {
 		p.pending[a.GetFence()] = true
@@ -282,7 +283,9 @@ func (p *post) time() {
 func (p *post) processes() {
 	if running := p.sup.running(); len(running) > 0 {
 		f := running[p.draw(len(running))]
-		p.sup.end(f, orrery.Result{Succeeded: p.draw(2) == 0, ExitCode: p.draw(3), Output: []byte{byte(p.draw(256))}})
+		p.sup.end(
+			f, execution.Result{Succeeded: p.draw(2) == 0, ExitCode: p.draw(3), Output: []byte{byte(p.draw(256))}},
+		)
 	}
 }
 
@@ -339,7 +342,7 @@ func (p *post) calm() {
 		}
 	}
 	for fence := range reported {
-		if p.pending[fence] && p.acked[fence] && p.x.attempts[orrery.Fence(fence)] == nil {
+		if p.pending[fence] && p.acked[fence] && p.x.attempts[execution.Fence(fence)] == nil {
 			p.breach("fence %d was acknowledged and is sent again", fence)
 		}
 	}

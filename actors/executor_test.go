@@ -8,9 +8,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -92,8 +93,8 @@ func (b *executorHarness) run(fence uint64) {
 }
 
 // ends lets a process end by itself.
-func (b *executorHarness) ends(fence uint64, r orrery.Result) {
-	b.sup.end(b.sup.processes[orrery.Fence(fence)], r)
+func (b *executorHarness) ends(fence uint64, r execution.Result) {
+	b.sup.end(b.sup.processes[execution.Fence(fence)], r)
 	b.supervised()
 }
 
@@ -114,7 +115,7 @@ func startOf(fence uint64) *orrerypb.AttemptStarted {
 	return &orrerypb.AttemptStarted{Term: benchTerm, Attempt: actortest.AttemptRef(fence), Member: "m1", Incarnation: 1}
 }
 
-func refusedOf(fence uint64, reason orrery.Reason) *orrerypb.AttemptRefused {
+func refusedOf(fence uint64, reason execution.Reason) *orrerypb.AttemptRefused {
 	return &orrerypb.AttemptRefused{
 		Term:        benchTerm,
 		Attempt:     actortest.AttemptRef(fence),
@@ -124,7 +125,7 @@ func refusedOf(fence uint64, reason orrery.Reason) *orrerypb.AttemptRefused {
 	}
 }
 
-func doneOf(fence, incarnation uint64, r orrery.Result) *orrerypb.AttemptDone {
+func doneOf(fence, incarnation uint64, r execution.Result) *orrerypb.AttemptDone {
 	return &orrerypb.AttemptDone{
 		Member:      "m1",
 		Incarnation: incarnation,
@@ -183,7 +184,7 @@ func TestALeaseCountsFromTheMembersOwnSendTime(t *testing.T) {
 	h := b.lastHeartbeat()
 	b.Sleep(5 * time.Second) // the grant is long on its way
 	b.Give(grantFor(h, benchSession))
-	if want := time.Duration(h.GetSentNs()) + 30*time.Second - orrery.LeaseMargin; b.sup.until != want {
+	if want := time.Duration(h.GetSentNs()) + 30*time.Second - job.LeaseMargin; b.sup.until != want {
 		t.Errorf("the lease runs until %v, want %v", b.sup.until, want)
 	}
 }
@@ -233,13 +234,13 @@ func TestAnAttemptStartsOnceHoweverOftenItIsSent(t *testing.T) {
 	b.Taken()
 	b.Give(runOf(1))
 	b.want(b.Taken(), startOf(1))
-	b.ends(1, orrery.Result{Succeeded: true})
+	b.ends(1, execution.Result{Succeeded: true})
 	b.Taken()
 	b.Give(runOf(1))
-	b.want(b.Taken(), doneOf(1, 1, orrery.Result{Succeeded: true}))
+	b.want(b.Taken(), doneOf(1, 1, execution.Result{Succeeded: true}))
 	b.Give(&orrerypb.AttemptDoneAck{Fence: 1})
 	b.Give(runOf(1))
-	b.want(b.Taken(), refusedOf(1, orrery.ReasonRestarted))
+	b.want(b.Taken(), refusedOf(1, execution.ReasonRestarted))
 	b.wantBegun(1)
 }
 
@@ -248,18 +249,18 @@ func TestAFenceThatIsOverIsRefused(t *testing.T) {
 	b := newExecutorHarness(t)
 	b.lead(benchTerm)
 	b.run(1)
-	b.ends(1, orrery.Result{Succeeded: true})
+	b.ends(1, execution.Result{Succeeded: true})
 	b.Give(&orrerypb.AttemptDoneAck{Fence: 1})
 	b.Taken()
 	b.Give(&orrerypb.CancelAttempt{Term: benchTerm, Attempt: actortest.AttemptRef(1), Reason: "user"})
-	b.want(b.Taken(), refusedOf(1, orrery.ReasonRestarted))
+	b.want(b.Taken(), refusedOf(1, execution.ReasonRestarted))
 	b.Pass(time.Second)
 	g := grantFor(b.lastHeartbeat(), benchSession)
 	g.FenceFloor = 9
 	b.Give(g)
 	b.Taken()
 	b.Give(runOf(1))
-	b.want(b.Taken(), refusedOf(1, orrery.ReasonRestarted))
+	b.want(b.Taken(), refusedOf(1, execution.ReasonRestarted))
 	b.wantBegun(1)
 }
 
@@ -314,10 +315,10 @@ func TestAnAckWithoutAResultIsIgnored(t *testing.T) {
 	b.lead(benchTerm)
 	b.run(1)
 	b.Give(&orrerypb.AttemptDoneAck{Fence: 1}, &orrerypb.AttemptDoneAck{Fence: 2})
-	b.sup.end(b.sup.processes[1], orrery.Result{Succeeded: true})
+	b.sup.end(b.sup.processes[1], execution.Result{Succeeded: true})
 	b.Taken()
 	b.supervised()
-	b.want(b.Taken(), doneOf(1, 1, orrery.Result{Succeeded: true}))
+	b.want(b.Taken(), doneOf(1, 1, execution.Result{Succeeded: true}))
 }
 
 func TestACommandForAnotherIncarnationIsRefused(t *testing.T) {
@@ -326,7 +327,7 @@ func TestACommandForAnotherIncarnationIsRefused(t *testing.T) {
 	b.lead(benchTerm)
 	b.Give(runOf(1))
 	b.wantBegun(0)
-	r := refusedOf(1, orrery.ReasonRestarted)
+	r := refusedOf(1, execution.ReasonRestarted)
 	r.Incarnation = 2
 	b.want(b.Taken(), r)
 }
@@ -335,9 +336,9 @@ func TestACancelThatOvertakesItsAttemptBarsIt(t *testing.T) {
 	b := newExecutorHarness(t)
 	b.lead(benchTerm)
 	b.Give(&orrerypb.CancelAttempt{Term: benchTerm, Attempt: actortest.AttemptRef(1), Reason: "user"})
-	b.want(b.Taken(), refusedOf(1, orrery.ReasonUser))
+	b.want(b.Taken(), refusedOf(1, execution.ReasonUser))
 	b.Give(runOf(1))
-	b.want(b.Taken(), refusedOf(1, orrery.ReasonRefused))
+	b.want(b.Taken(), refusedOf(1, execution.ReasonRefused))
 	b.wantBegun(0)
 }
 
@@ -353,7 +354,7 @@ func TestACancelForAnotherIncarnationDoesNotDenyTheStart(t *testing.T) {
 	}
 	for range 2 {
 		b.Give(cancel)
-		b.want(b.Taken(), refusedOf(1, orrery.ReasonRestarted))
+		b.want(b.Taken(), refusedOf(1, execution.ReasonRestarted))
 	}
 }
 
@@ -369,7 +370,7 @@ func TestACancelEndsTheProcessOnceAndForItsReason(t *testing.T) {
 	}
 	b.sup.keepLease()
 	b.supervised()
-	b.want(b.Taken(), doneOf(1, 1, orrery.Result{Reason: orrery.ReasonUser}))
+	b.want(b.Taken(), doneOf(1, 1, execution.Result{Reason: execution.ReasonUser}))
 }
 
 func TestAResultIsRepeatedUntilAcknowledged(t *testing.T) {
@@ -377,7 +378,7 @@ func TestAResultIsRepeatedUntilAcknowledged(t *testing.T) {
 	b.lead(benchTerm)
 	b.run(1)
 	b.Taken()
-	result := orrery.Result{ExitCode: 3, Reason: orrery.ReasonExit, Output: []byte("no")}
+	result := execution.Result{ExitCode: 3, Reason: execution.ReasonExit, Output: []byte("no")}
 	b.sup.end(b.sup.processes[1], result)
 	b.supervised()
 	b.want(b.Taken(), doneOf(1, 1, result))
@@ -403,7 +404,7 @@ func TestANewLeaderGetsAllResultsImmediately(t *testing.T) {
 	b.lead(benchTerm)
 	b.run(1)
 	b.run(2)
-	b.ends(1, orrery.Result{Succeeded: true})
+	b.ends(1, execution.Result{Succeeded: true})
 	b.Taken()
 	b.Give(LeaderHeard{benchTerm + 1, "s1"})
 	sent := b.Taken()
@@ -423,7 +424,7 @@ func TestAProcessOutlivesItsAgent(t *testing.T) {
 	b.run(1)
 	b.run(2)
 	b.again()
-	b.ends(1, orrery.Result{Succeeded: true})
+	b.ends(1, execution.Result{Succeeded: true})
 	b.lead(benchTerm)
 	b.Give(runOf(2))
 	s := startOf(2)
@@ -432,7 +433,7 @@ func TestAProcessOutlivesItsAgent(t *testing.T) {
 	b.wantBegun(2)
 	b.Pass(time.Second)
 	done := actortest.OfType[*orrerypb.AttemptDone](b.Taken())
-	if len(done) != actor.EarlyTries+1 || !proto.Equal(done[0], doneOf(1, 2, orrery.Result{Succeeded: true})) {
+	if len(done) != actor.EarlyTries+1 || !proto.Equal(done[0], doneOf(1, 2, execution.Result{Succeeded: true})) {
 		t.Errorf("it received %v", done)
 	}
 }
@@ -453,7 +454,7 @@ func TestAnExecutorRefusesWhatItCannotDo(t *testing.T) {
 			prepare(b, m)
 			b.Taken()
 			b.Give(m, m)
-			b.want(b.Taken(), refusedOf(1, orrery.ReasonRefused), refusedOf(1, orrery.ReasonRefused))
+			b.want(b.Taken(), refusedOf(1, execution.ReasonRefused), refusedOf(1, execution.ReasonRefused))
 		})
 	}
 }
@@ -644,7 +645,7 @@ func TestABusyMemberWaitsAHeartbeatBeforeItRepeatsResults(t *testing.T) {
 	b.lead(benchTerm)
 	for fence := range uint64(manyHeld + 1) {
 		b.run(fence + 1)
-		b.ends(fence+1, orrery.Result{Succeeded: true})
+		b.ends(fence+1, execution.Result{Succeeded: true})
 	}
 	b.Taken()
 	for _, want := range []int{actor.MaxEarly * actor.EarlyTries, manyHeld + 1} {

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // newFakeEnv returns the world for one actor of a member.
@@ -17,8 +17,8 @@ func newFakeEnv(self string) *actortest.Env { return actortest.NewEnv(self, Knob
 // keeps the lease by the boot-time clock of its member, whatever the agent does.
 type fakeSupervisor struct {
 	boot      func() time.Duration
-	processes map[orrery.Fence]*fakeProcess // not forgotten
-	every     []*fakeProcess                // ever begun, in order
+	processes map[execution.Fence]*fakeProcess // not forgotten
+	every     []*fakeProcess                   // ever begun, in order
 	until     time.Duration
 	answers   []any // on their way to the Executor
 	endCalls  int   // how often End was called
@@ -27,27 +27,27 @@ type fakeSupervisor struct {
 }
 
 type fakeProcess struct {
-	fence    orrery.Fence
+	fence    execution.Fence
 	start    StartProcess
 	leased   bool
 	began    time.Duration
 	termAt   time.Duration // when End was called; 0: it was not
-	why      orrery.Reason
+	why      execution.Reason
 	stubborn bool // it ignores TERM
 	ended    bool
 	killed   bool // by a power loss: its result is unknown
-	result   orrery.Result
+	result   execution.Result
 }
 
 func newFakeSupervisor(boot func() time.Duration) *fakeSupervisor {
 	return &fakeSupervisor{
-		boot: boot, processes: make(map[orrery.Fence]*fakeProcess),
+		boot: boot, processes: make(map[execution.Fence]*fakeProcess),
 		onBegin: func(*fakeProcess) {}, onEnd: func(*fakeProcess) {},
 	}
 }
 
 func (s *fakeSupervisor) Start(p StartProcess) {
-	fence := orrery.Fence(p.Run.GetAttempt().GetFence())
+	fence := execution.Fence(p.Run.GetAttempt().GetFence())
 	known := s.processes[fence]
 	if known == nil {
 		known = &fakeProcess{fence: fence, start: p, leased: p.Leased, began: s.boot()}
@@ -63,7 +63,7 @@ func (s *fakeSupervisor) Start(p StartProcess) {
 	s.keepLease()
 }
 
-func (s *fakeSupervisor) End(fence orrery.Fence, reason orrery.Reason) {
+func (s *fakeSupervisor) End(fence execution.Fence, reason execution.Reason) {
 	s.endCalls++
 	if p := s.processes[fence]; p != nil && !p.ended && p.termAt == 0 {
 		p.termAt = s.boot()
@@ -73,13 +73,13 @@ func (s *fakeSupervisor) End(fence orrery.Fence, reason orrery.Reason) {
 
 func (s *fakeSupervisor) SetLease(until time.Duration) { s.until = until }
 
-func (s *fakeSupervisor) SetLeased(fence orrery.Fence, leased bool) {
+func (s *fakeSupervisor) SetLeased(fence execution.Fence, leased bool) {
 	if p := s.processes[fence]; p != nil {
 		p.leased = leased
 	}
 }
 
-func (s *fakeSupervisor) Forget(fence orrery.Fence) {
+func (s *fakeSupervisor) Forget(fence execution.Fence) {
 	if p := s.processes[fence]; p != nil && !p.ended {
 		panic(fmt.Sprintf("fence %d was forgotten while its process runs", fence))
 	}
@@ -93,18 +93,18 @@ func (s *fakeSupervisor) keepLease() {
 	for _, p := range s.running() {
 		if p.leased && now >= s.until-p.start.Grace && p.termAt == 0 {
 			p.termAt = now
-			p.why = orrery.ReasonCutOff
+			p.why = execution.ReasonCutOff
 		}
 		switch {
 		case p.leased && now >= s.until:
-			s.end(p, orrery.Result{Reason: orrery.ReasonCutOff})
+			s.end(p, execution.Result{Reason: execution.ReasonCutOff})
 		case p.termAt != 0 && (!p.stubborn || now >= p.termAt+p.start.Grace):
-			s.end(p, orrery.Result{Reason: p.why})
+			s.end(p, execution.Result{Reason: p.why})
 		}
 	}
 }
 
-func (s *fakeSupervisor) end(p *fakeProcess, result orrery.Result) {
+func (s *fakeSupervisor) end(p *fakeProcess, result execution.Result) {
 	p.ended = true
 	p.result = result
 	s.answers = append(s.answers, ProcessEnded{p.fence, result})

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/codec"
 	"github.com/orrery-scheduler/orrery/internal/message"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -210,19 +210,19 @@ func (g *Gateway) check(r *clientRequest) *orrerypb.Answer {
 	switch {
 	case r.kind == requestInvalid:
 		// The API matches this text, also from members of other releases.
-		return refusal(orrery.Invalid, "a request of a kind that this member does not know")
+		return refusal(check.Invalid, "a request of a kind that this member does not know")
 	case len(g.open) >= maxOpen, len(g.open) >= maxOpen/4 && r.body.GetAuthor().GetWay() == store.WayWorker:
 		// They leave room for others.
-		return refusal(orrery.Unavailable, "%d requests are open at this member; try again", len(g.open))
+		return refusal(check.Unavailable, "%d requests are open at this member; try again", len(g.open))
 	}
 	if size := codec.Size(r.body); size > MaxRequest {
-		return refusal(orrery.Invalid, "a request of %d bytes: at most %d are accepted", size, MaxRequest)
+		return refusal(check.Invalid, "a request of %d bytes: at most %d are accepted", size, MaxRequest)
 	}
 	if r.origin.to.Member != "" { // it was decoded, so it can be encoded
 		return nil
 	}
 	if _, err := codec.Marshal(r.body); err != nil {
-		return refusal(orrery.Invalid, "the request contains text that is not UTF-8")
+		return refusal(check.Invalid, "the request contains text that is not UTF-8")
 	}
 	return nil
 }
@@ -331,12 +331,12 @@ func (g *Gateway) replied(m *orrerypb.ClientReply) {
 		return
 	}
 	answer := m.GetResponse().GetAnswer()
-	switch code := orrery.Code(answer.GetCode()); {
+	switch code := check.Code(answer.GetCode()); {
 	case answer.GetWritesPaused():
 		r.forwards--
 		g.refusedByPause(r, answer)
-	case code == orrery.Unavailable, code == orrery.Unknown:
-		if code == orrery.Unavailable {
+	case code == check.Unavailable, code == check.Unknown:
+		if code == check.Unavailable {
 			r.forwards--
 		}
 		r.refusal = answer
@@ -357,16 +357,16 @@ func (g *Gateway) overdue(key uint64) {
 func (g *Gateway) rejectNotLeader(r *clientRequest) {
 	g.env.Emit(ProbeTurnedAway)
 	if r.refusal == nil {
-		r.refusal = refusal(orrery.Unavailable, "%s does not lead", g.env.Self())
+		r.refusal = refusal(check.Unavailable, "%s does not lead", g.env.Self())
 	}
 	g.giveUp(r)
 }
 
 // giveUp answers an unfinished request with what is known.
 func (g *Gateway) giveUp(r *clientRequest) {
-	code := orrery.Unavailable
+	code := check.Unavailable
 	if r.mayHaveHappened() && !g.env.Knob(KnobAnswerUnavailableForUnknown) {
-		code = orrery.Unknown
+		code = check.Unknown
 	}
 	why := "no leader answered in time"
 	if g.isReading(r) {
@@ -375,7 +375,7 @@ func (g *Gateway) giveUp(r *clientRequest) {
 	} else if r.refusal != nil {
 		why = r.refusal.GetText()
 	}
-	if code == orrery.Unknown {
+	if code == check.Unknown {
 		g.env.Emit(ProbeWriteUnknown)
 		why = "it may or may not have happened: " + why
 	}
@@ -416,7 +416,7 @@ func (g *Gateway) answer(r *clientRequest, response *orrerypb.Response) {
 	if codec.Size(response) > maxReplyBytes { // the API matches the text, also from members of other releases
 		response = &orrerypb.Response{
 			Answer: refusal(
-				orrery.Invalid, "the answer is longer than a message between members; ask for a page of it",
+				check.Invalid, "the answer is longer than a message between members; ask for a page of it",
 			),
 		}
 	}
@@ -428,7 +428,7 @@ func (g *Gateway) answer(r *clientRequest, response *orrerypb.Response) {
 }
 
 // refusal returns an answer to a request that had no effect.
-func refusal(code orrery.Code, format string, args ...any) *orrerypb.Answer {
+func refusal(code check.Code, format string, args ...any) *orrerypb.Answer {
 	return &orrerypb.Answer{Code: string(code), Text: fmt.Sprintf(format, args...)}
 }
 

@@ -6,7 +6,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -19,7 +20,7 @@ func TestARequestForItemsNeverActsOnAll(t *testing.T) {
 	env, _ := newLeadingGateway()
 	env.Give(ask(1, cancel()))
 	env.Give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: store.Version})
-	if a := answered(t, env).GetAnswer(); orrery.Code(a.GetCode()) != orrery.Invalid {
+	if a := answered(t, env).GetAnswer(); check.Code(a.GetCode()) != check.Invalid {
 		t.Errorf("without items: %v", a)
 	}
 	env.Give(ask(2, cancel("acme")))
@@ -42,7 +43,7 @@ func TestAWriteThroughAnOlderMemberKeepsTheKeysOfPipelines(t *testing.T) {
 	stored.LatestOnly = true
 	stored.Notify = &orrerypb.Notify{AlertAfterFailures: 3, AlertAfterNs: int64(time.Hour)}
 	var edit jobEdit
-	edit.Definition = store.Define(&orrerypb.JobRecord{Job: stored}, orrery.ClusterConfig{})
+	edit.Definition = store.Define(&orrerypb.JobRecord{Job: stored}, job.ClusterConfig{})
 	for name, c := range map[string]struct {
 		request *orrerypb.PutJobRequest
 		want    *orrerypb.Job

@@ -5,10 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/codec"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/pause"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -30,24 +32,24 @@ const knobEditDropsHeld = "edit-drops-held"
 
 // put returns the command that writes a job.
 func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob, error) {
-	job := wire.ToJob(request.GetJob())
-	var stored orrery.Job
+	j := wire.ToJob(request.GetJob())
+	var stored job.Job
 	if e.Definition != nil {
 		stored = e.Job
 	}
-	if err := job.ValidateEdit(stored, e.Config); err != nil {
+	if err := j.ValidateEdit(stored, e.Config); err != nil {
 		return nil, err
 	}
-	secrets, tally := job.SecretNames(), e.tally(request.GetTally())
+	secrets, tally := j.SecretNames(), e.tally(request.GetTally())
 	if err := CheckLimits(secrets, tally); err != nil {
 		return nil, err
 	}
-	written := e.withRules(&job, request.GetJob())
+	written := e.withRules(&j, request.GetJob())
 	e.ran = wire.Time(max(tally.GetLastSuccessNs(), tally.GetLastErrorNs()))
 	settled := e.settle()
-	kept := e.keptDue(job, settled)
+	kept := e.keptDue(j, settled)
 	keepsDue := !kept.IsZero()
-	next, err := e.next(job, settled)
+	next, err := e.next(j, settled)
 	if err != nil {
 		return nil, err
 	}
@@ -57,15 +59,15 @@ func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob,
 	}
 	return &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
 		Job: written, CheckVersion: e.checkVersion(request.GetCheckVersion()), Base: e.Base(),
-		Settle: e.encodeOwing(settled, e.dateOf(job, next)),
-		NextNs: wire.Nanos(next), Tally: tally, Secrets: secrets, Skip: e.movedSkip(job),
+		Settle: e.encodeOwing(settled, e.dateOf(j, next)),
+		NextNs: wire.Nanos(next), Tally: tally, Secrets: secrets, Skip: e.movedSkip(j),
 		KeepsDue: keepsDue, WhilePaused: keepsDue && e.Paused,
 	}}, nil
 }
 
 // movedSkip returns the change that keeps the pause of `orrery job skip` on the skipped due times, when the given
 // definition replaces the stored job and moves those times. It returns nil if no such pause moves.
-func (e jobEdit) movedSkip(job orrery.Job) *orrerypb.MovedSkip {
+func (e jobEdit) movedSkip(job job.Job) *orrerypb.MovedSkip {
 	if e.Definition == nil {
 		return nil
 	}
@@ -74,7 +76,7 @@ func (e jobEdit) movedSkip(job orrery.Job) *orrerypb.MovedSkip {
 
 // encode returns a decision about the stored job for the log, or nil if it decides nothing. If the Scheduler may be
 // about to move the job's next due time, an empty decision names that time, so that Apply can check it.
-func (e jobEdit) encode(d orrery.Decision) *orrerypb.Decision {
+func (e jobEdit) encode(d schedule.Decision) *orrerypb.Decision {
 	if e.Definition == nil {
 		return nil
 	}
@@ -87,7 +89,7 @@ func (e jobEdit) encode(d orrery.Decision) *orrerypb.Decision {
 
 // encodeOwing is encode for an edit after which the job stays. If the edit skips due times that a pause holds, and that
 // would have run at its end, their dates stay owed. The exception is next, the date of the job's next due time, or 0.
-func (e jobEdit) encodeOwing(d orrery.Decision, next orrery.Date) *orrerypb.Decision {
+func (e jobEdit) encodeOwing(d schedule.Decision, next schedule.Date) *orrerypb.Decision {
 	encoded := e.encode(d)
 	if d.Skipped.Pause == "" || !feature.Has(e.Version, feature.Work) {
 		return encoded
@@ -95,14 +97,14 @@ func (e jobEdit) encodeOwing(d orrery.Decision, next orrery.Date) *orrerypb.Deci
 	times, head := e.timeline()
 	pauses := e.Catalog.JobPauses(head, e.at).OfJob(e.Job.Name, e.Job.Scope())
 	if pause.MakesUp(pauses, e.Job.MisfirePolicy(e.Config), d.Skipped.To) {
-		comesAgain := func(date int32) bool { return orrery.Date(date) == next }
+		comesAgain := func(date int32) bool { return schedule.Date(date) == next }
 		encoded.SkippedDates = slices.DeleteFunc(datesOf(times, d.Skipped), comesAgain)
 	}
 	return encoded
 }
 
 // dateOf returns the date that a due time of a job is for, or 0 for the zero time.
-func (e jobEdit) dateOf(job orrery.Job, due time.Time) orrery.Date {
+func (e jobEdit) dateOf(job job.Job, due time.Time) schedule.Date {
 	if due.IsZero() {
 		return 0
 	}
@@ -125,33 +127,33 @@ func (e jobEdit) withDroppedKeys(request *orrerypb.PutJobRequest, author *orrery
 		return request
 	}
 	stored := wire.ToJob(e.Definition.Record.GetJob())
-	job := jobs.WithVersion9Keys(wire.ToJob(request.Job), stored)
+	j := job.WithVersion9Keys(wire.ToJob(request.Job), stored)
 	if !request.KnowsRules {
-		job = jobs.WithNewerKeys(job, stored)
-		job.Rules = cmp.Or(job.Rules, stored.Rules)
+		j = job.WithNewerKeys(j, stored)
+		j.Rules = cmp.Or(j.Rules, stored.Rules)
 	}
 	request = codec.Clone(request)
-	request.Job = wire.FromJob(job)
+	request.Job = wire.FromJob(j)
 	return request
 }
 
 // withRules gives a job the rules that it will have, and the months that stay under those of the stored one. It returns
 // the job to store: sent, which is the same job, with those months.
-func (e jobEdit) withRules(job *orrery.Job, sent *orrerypb.Job) *orrerypb.Job {
-	if job.Rules == 0 && !feature.Has(e.Version, feature.Of(uint32(schedule.CurrentRules))) {
+func (e jobEdit) withRules(j *job.Job, sent *orrerypb.Job) *orrerypb.Job {
+	if j.Rules == 0 && !feature.Has(e.Version, feature.Of(uint32(schedule.CurrentRules))) {
 		// The state gives it its own.
-		job.Rules = max(orrery.Rules(e.Version), schedule.Rules6)
+		j.Rules = max(schedule.Rules(e.Version), schedule.Rules6)
 	}
 	switch {
-	case !feature.Has(e.Version, feature.Rules), !jobs.CountsWorkingDates(*job):
-		job.Former = orrery.FormerRules{}
+	case !feature.Has(e.Version, feature.Rules), !job.CountsWorkingDates(*j):
+		j.Former = schedule.FormerRules{}
 	case e.Definition != nil: // only for an edit: a new job keeps the former_rules that its file gives
 		replaced := e.Job
 		times, _ := e.timeline()
 		replaced.Former = schedule.FormerRulesOf(times)
-		job.Former = jobs.Replacing(*job, replaced, e.Config, e.at)
+		j.Former = job.Replacing(*j, replaced, e.Config, e.at)
 	}
-	rules, until := uint32(job.Former.Rules), int32(job.Former.Until)
+	rules, until := uint32(j.Former.Rules), int32(j.Former.Until)
 	if sent.GetFormerRules() == rules && sent.GetFormerUntil() == until {
 		return sent
 	}
@@ -177,8 +179,8 @@ func (e jobEdit) rename(request *orrerypb.RenameJobRequest) (*orrerypb.Command_R
 		CheckVersion: e.checkVersion(request.GetCheckVersion()),
 		Base:         e.Base(),
 	}
-	err := orrery.CheckJobName(command.To)
-	if err == nil && e.Definition != nil && orrery.DueTimesFollowName(e.Job) {
+	err := job.CheckName(command.To)
+	if err == nil && e.Definition != nil && job.DueTimesFollowName(e.Job) {
 		renamed, settled := e.Job, e.settle()
 		renamed.Name = command.To
 		var next time.Time
@@ -217,15 +219,15 @@ func (e jobEdit) toggle(request *orrerypb.ToggleRequest) (*orrerypb.Command_SetE
 
 // run returns the command that runs the job by hand.
 func (e jobEdit) run(request *orrerypb.RunRequest) (command *orrerypb.Command_Trigger, err error) {
-	date := orrery.Date(request.GetDate())
+	date := schedule.Date(request.GetDate())
 	switch {
 	case e.Definition == nil: // Apply reports what happened to the job
 	case date == 0:
 		date, err = e.Job.DateAt(e.Config, e.at), store.CheckValues(e.Definition, request.GetValues())
 	case !feature.Has(e.Version, feature.Dates):
-		err = orrery.Errorf(orrery.Conflict, "a run for a date is possible once all servers run this release")
+		err = check.Errorf(check.Conflict, "a run for a date is possible once all servers run this release")
 	default:
-		_, err = orrery.ParseDate(date.String())
+		_, err = schedule.ParseDate(date.String())
 		err = cmp.Or(err, store.CheckValues(e.Definition, request.GetValues()))
 	}
 	command = runCommand(request.GetName(), date)
@@ -242,24 +244,24 @@ func (e jobEdit) run(request *orrerypb.RunRequest) (command *orrerypb.Command_Tr
 func (e jobEdit) backfill(request *orrerypb.BackfillRequest) (*orrerypb.Command_Trigger, error) {
 	command := &orrerypb.Backfill{Job: request.GetName()}
 	if e.Definition != nil { // otherwise Apply reports what happened to the job
-		schedule := e.Schedule
-		if schedule == nil {
+		s := e.Schedule
+		if s == nil {
 			return nil, e.Unreadable
 		}
 		from, to := wire.Time(request.GetFromNs()), wire.Time(request.GetToNs())
 		if to.After(e.at) {
-			return nil, orrery.Invalidf("backfill of job %q to %s: expected a time that has passed",
+			return nil, check.Invalidf("backfill of job %q to %s: expected a time that has passed",
 				command.Job, to.Format(time.RFC3339))
 		}
-		for due := schedule.Next(from.Add(-1)); !due.IsZero() && !due.After(to); due = schedule.Next(due) {
-			if len(command.DueNs) == orrery.MaxFires {
-				return nil, orrery.Invalidf(
+		for due := s.Next(from.Add(-1)); !due.IsZero() && !due.After(to); due = s.Next(due) {
+			if len(command.DueNs) == schedule.MaxFires {
+				return nil, check.Invalidf(
 					"backfill of job %q: the span has more than %d due times; expected a shorter one",
-					command.Job, orrery.MaxFires,
+					command.Job, schedule.MaxFires,
 				)
 			}
 			command.DueNs, command.Dates = append(command.DueNs, wire.Nanos(due)), append(command.Dates,
-				int32(schedule.DateOf(due)))
+				int32(s.DateOf(due)))
 		}
 	}
 	return &orrerypb.Command_Trigger{
@@ -281,17 +283,19 @@ func (e jobEdit) rerunEarly(request *orrerypb.JobRequest) (command *orrerypb.Com
 //
 // If this leader cannot read the current schedule, the job's next due time is skipped: it must
 // remain possible to fix the job.
-func (e jobEdit) settle() orrery.Decision {
-	schedule, head := e.timeline()
+func (e jobEdit) settle() schedule.Decision {
+	s, head := e.timeline()
 	if e.State.GetDisabled() || head.IsZero() || head.After(e.at) {
-		return orrery.Decision{Next: head}
+		return schedule.Decision{Next: head}
 	}
-	if schedule == nil {
-		return orrery.Decision{Due: head, Skipped: orrery.Span{From: head, To: head, Reason: orrery.ReasonMisfire}}
+	if s == nil {
+		return schedule.Decision{
+			Due: head, Skipped: schedule.Span{From: head, To: head, Reason: execution.ReasonMisfire},
+		}
 	}
 	d, heldBy := e.decide()
 	if e.Paused || heldBy != "" {
-		d = orrery.Settle(schedule, head, e.at, orrery.ReasonPaused)
+		d = schedule.Settle(s, head, e.at, execution.ReasonPaused)
 		d.Skipped.Pause = heldBy
 	}
 	return d
@@ -300,7 +304,7 @@ func (e jobEdit) settle() orrery.Decision {
 // next returns the first due time of the new version, or zero: then the job is enabled and has
 // a schedule, but no next_ns. If the schedule is unchanged, it continues where the old version
 // stopped.
-func (e jobEdit) next(job orrery.Job, settled orrery.Decision) (time.Time, error) {
+func (e jobEdit) next(job job.Job, settled schedule.Decision) (time.Time, error) {
 	if e.Config.Calendars.Check(job.Days) != nil {
 		return time.Time{}, nil // the state refuses the job, unless it has an answer to this request
 	}
@@ -308,7 +312,7 @@ func (e jobEdit) next(job orrery.Job, settled orrery.Decision) (time.Time, error
 	if e.Definition != nil {
 		created = wire.Time(e.Definition.Record.GetCreatedNs()) // anchors its schedule
 	}
-	schedule, err := orrery.ParseSchedule(job.ScheduleSpec(e.Config, created))
+	schedule, err := schedule.Parse(job.ScheduleSpec(e.Config, created))
 	if err != nil || job.Disabled {
 		return time.Time{}, err
 	}
@@ -325,7 +329,7 @@ func (e jobEdit) next(job orrery.Job, settled orrery.Decision) (time.Time, error
 }
 
 // decided returns the latest due time that is decided after the edit.
-func (e jobEdit) decided(settled orrery.Decision) time.Time {
+func (e jobEdit) decided(settled schedule.Decision) time.Time {
 	last := later(later(wire.Time(e.State.GetLastDecidedNs()), e.ran), settled.Skipped.To)
 	if n := len(settled.Fires); n > 0 {
 		last = later(last, settled.Fires[n-1].Due)
@@ -335,7 +339,7 @@ func (e jobEdit) decided(settled orrery.Decision) time.Time {
 
 // firstDue returns the due time with which a new version begins, or zero. It follows all decided ones, except those
 // that are ahead because of a ping or a step back. Apply passes over those that have fired.
-func (e jobEdit) firstDue(s *orrery.Schedule, settled orrery.Decision) time.Time {
+func (e jobEdit) firstDue(s *schedule.Schedule, settled schedule.Decision) time.Time {
 	s = s.Reaching(e.at)
 	if decidedEarly(e.State, e.at) && feature.Has(e.Version, feature.Steps) {
 		return s.Next(e.at)
@@ -362,7 +366,7 @@ func later(a, b time.Time) time.Time {
 const minHeartbeats = 3
 
 // checkConfig checks the cluster's settings.
-func checkConfig(c orrery.ClusterConfig) error {
+func checkConfig(c job.ClusterConfig) error {
 	for _, span := range []struct {
 		name string
 		d    time.Duration
@@ -375,11 +379,11 @@ func checkConfig(c orrery.ClusterConfig) error {
 		{"requests_max_age", c.RequestsMaxAge},
 	} {
 		if span.d < 0 {
-			return orrery.Invalidf("%s: %v: expected 0, for the default, or more", span.name, span.d)
+			return check.Invalidf("%s: %v: expected 0, for the default, or more", span.name, span.d)
 		}
 	}
 	if c.HistoryMaxBytes < 0 || c.RequestsKept < 0 {
-		return orrery.Invalidf("history_max_bytes %d, requests_kept %d: expected 0, for the default, or more",
+		return check.Invalidf("history_max_bytes %d, requests_kept %d: expected 0, for the default, or more",
 			c.HistoryMaxBytes, c.RequestsKept)
 	}
 	if err := cmp.Or(c.Compat.Validate(), c.Notify.Validate()); err != nil {
@@ -387,11 +391,11 @@ func checkConfig(c orrery.ClusterConfig) error {
 	}
 	c = c.WithDefaults()
 	if c.LostAfter < minHeartbeats*c.HeartbeatEvery {
-		return orrery.Invalidf("lost_after: %v: expected at least %d times heartbeat_every, which is %v",
+		return check.Invalidf("lost_after: %v: expected at least %d times heartbeat_every, which is %v",
 			c.LostAfter, minHeartbeats, c.HeartbeatEvery)
 	}
-	if _, err := orrery.LoadZone(c.Zone); err != nil {
-		return orrery.Invalidf("zone: %v", err)
+	if _, err := schedule.LoadZone(c.Zone); err != nil {
+		return check.Invalidf("zone: %v", err)
 	}
 	return nil
 }
@@ -436,12 +440,12 @@ func (e jobEdit) tally(t *orrerypb.Tally) *orrerypb.Tally {
 func CheckLimits(secrets []string, t *orrerypb.Tally) error {
 	switch {
 	case len(secrets) > maxSecrets:
-		return orrery.Invalidf("the job refers to %d secrets: expected at most %d", len(secrets), maxSecrets)
+		return check.Invalidf("the job refers to %d secrets: expected at most %d", len(secrets), maxSecrets)
 	case t.GetSuccesses() > maxTally || t.GetErrors() > maxTally:
-		return orrery.Invalidf("success_count %d, error_count %d: must be at most %d",
+		return check.Invalidf("success_count %d, error_count %d: must be at most %d",
 			t.Successes, t.Errors, uint64(maxTally))
 	case t.GetLastSuccessNs() < 0 || t.GetLastErrorNs() < 0:
-		return orrery.Invalidf("last_success, last_error: must be after 1970-01-01T00:00:00Z; leave them out for none")
+		return check.Invalidf("last_success, last_error: must be after 1970-01-01T00:00:00Z; leave them out for none")
 	}
 	return nil
 }
@@ -461,11 +465,11 @@ const (
 
 // checkSecret checks a secret that is to be set.
 func checkSecret(s *orrerypb.PutSecret) error {
-	if err := orrery.CheckSecretName(s.GetName()); err != nil {
+	if err := option.CheckSecretName(s.GetName()); err != nil {
 		return err
 	}
 	if n := len(s.GetSealed()); n == 0 || n > maxSealed {
-		return orrery.Invalidf("secret %q: %d sealed bytes: expected 1 to %d", s.GetName(), n, maxSealed)
+		return check.Invalidf("secret %q: %d sealed bytes: expected 1 to %d", s.GetName(), n, maxSealed)
 	}
 	return nil
 }

@@ -5,21 +5,24 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 // editOf is an edit, at actortest.Epoch, of a job that was created an hour before.
-func editOf(job *orrerypb.Job, state *orrerypb.JobState) jobEdit {
+func editOf(j *orrerypb.Job, state *orrerypb.JobState) jobEdit {
 	created := actortest.Epoch.Add(-time.Hour).UnixNano()
 	return jobEdit{at: actortest.Epoch, JobRead: JobRead{
 		Definition: store.Define(
-			&orrerypb.JobRecord{Uid: 4, Version: 6, Job: job, CreatedNs: created}, orrery.ClusterConfig{},
+			&orrerypb.JobRecord{Uid: 4, Version: 6, Job: j, CreatedNs: created}, job.ClusterConfig{},
 		),
-		State: state, Config: orrery.ClusterConfig{}.WithDefaults(),
+		State: state, Config: job.ClusterConfig{}.WithDefaults(),
 	}}
 }
 
@@ -34,7 +37,7 @@ func disabled(job *orrerypb.Job) *orrerypb.Job {
 }
 
 func skipping(job *orrerypb.Job) *orrerypb.Job {
-	job.Misfire = uint32(orrery.MisfireSkip)
+	job.Misfire = uint32(schedule.MisfireSkip)
 	return job
 }
 
@@ -77,7 +80,7 @@ func TestAnUnchangedScheduleKeepsItsNext(t *testing.T) {
 			jobEdit{at: actortest.Epoch}, shell("a", "@at 2026-03-02T11:59:50.000000001Z"), after(-10*time.Second + 1)},
 		"new, and past for misfire_after": {jobEdit{at: actortest.Epoch}, shell("a", "@at 2026-03-02T11:59:50Z"), 0},
 		"new, past a moment ago by a longer misfire_after": {
-			jobEdit{at: actortest.Epoch, JobRead: JobRead{Config: orrery.ClusterConfig{MisfireAfter: 2 * time.Hour}}},
+			jobEdit{at: actortest.Epoch, JobRead: JobRead{Config: job.ClusterConfig{MisfireAfter: 2 * time.Hour}}},
 			shell("a", "@at 2026-03-02T11:00:00Z"),
 			after(-time.Hour),
 		},
@@ -139,24 +142,24 @@ func TestAnEditSettlesDueTimesFirst(t *testing.T) {
 	for name, test := range map[string]struct {
 		edit    jobEdit
 		fires   int
-		skipped orrery.Reason
+		skipped execution.Reason
 		next    int64
 	}{
 		"nothing is due": {due(every("7m"), time.Second, nil), 0, "", 0},
 		"due now":        {due(every("10s"), 0, nil), 1, "", after(10 * time.Second)},
 		// A catch-up, and one that is late.
-		"missed": {due(every("10s"), -time.Minute, nil), 2, orrery.ReasonMisfire, after(10 * time.Second)},
+		"missed": {due(every("10s"), -time.Minute, nil), 2, execution.ReasonMisfire, after(10 * time.Second)},
 		"paused": {
 			due(every("10s"), -time.Minute, func(e *jobEdit) { e.Paused = true }),
 			0,
-			orrery.ReasonPaused,
+			execution.ReasonPaused,
 			after(10 * time.Second),
 		},
 		"disabled": {
 			due(every("10s"), -time.Minute, func(e *jobEdit) { e.State.Disabled = true }), 0, "", 0,
 		},
 		"cannot be read": {
-			due(shell("a", "when it suits"), -time.Minute, nil), 0, orrery.ReasonMisfire, 0,
+			due(shell("a", "when it suits"), -time.Minute, nil), 0, execution.ReasonMisfire, 0,
 		},
 		"there is no job":                {jobEdit{at: actortest.Epoch}, 0, "", 0},
 		"cannot be read, and is not due": {due(shell("a", "when it suits"), time.Minute, nil), 0, "", 0},
@@ -263,31 +266,31 @@ func TestBackfillRunsTheDueTimesOfASpan(t *testing.T) {
 
 func TestInvalidSettings(t *testing.T) {
 	for name, test := range map[string]struct {
-		change func(*orrery.ClusterConfig)
+		change func(*job.ClusterConfig)
 		err    string
 	}{
-		"the defaults": {func(*orrery.ClusterConfig) {}, ""},
+		"the defaults": {func(*job.ClusterConfig) {}, ""},
 		"a negative span": {
-			func(c *orrery.ClusterConfig) { c.MisfireAfter = -1 }, "misfire_after: -1ns: expected 0",
+			func(c *job.ClusterConfig) { c.MisfireAfter = -1 }, "misfire_after: -1ns: expected 0",
 		},
-		"a negative bound": {func(c *orrery.ClusterConfig) { c.RequestsKept = -1 }, "requests_kept -1"},
+		"a negative bound": {func(c *job.ClusterConfig) { c.RequestsKept = -1 }, "requests_kept -1"},
 		"an unknown value": {
-			func(c *orrery.ClusterConfig) { c.Notify.After = 3 }, "notify.after 3: expected none, failure or all",
+			func(c *job.ClusterConfig) { c.Notify.After = 3 }, "notify.after 3: expected none, failure or all",
 		},
 		"negative bytes": {
-			func(c *orrery.ClusterConfig) { c.HistoryMaxBytes = -1 }, "history_max_bytes -1",
+			func(c *job.ClusterConfig) { c.HistoryMaxBytes = -1 }, "history_max_bytes -1",
 		},
 		"lost before three beats": {
-			func(c *orrery.ClusterConfig) { c.LostAfter = 2 * time.Second }, "at least 3 times heartbeat_every",
+			func(c *job.ClusterConfig) { c.LostAfter = 2 * time.Second }, "at least 3 times heartbeat_every",
 		},
-		"a zone that does not exist": {func(c *orrery.ClusterConfig) { c.Zone = "Europe/Atlantis" }, "zone: "},
+		"a zone that does not exist": {func(c *job.ClusterConfig) { c.Zone = "Europe/Atlantis" }, "zone: "},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var c orrery.ClusterConfig
+			var c job.ClusterConfig
 			test.change(&c)
 			err := checkConfig(c)
 			if (err == nil) != (test.err == "") ||
-				(err != nil && (!strings.Contains(err.Error(), test.err) || orrery.CodeOf(err) != orrery.Invalid)) {
+				(err != nil && (!strings.Contains(err.Error(), test.err) || check.CodeOf(err) != check.Invalid)) {
 				t.Fatalf("error %v, want %q", err, test.err)
 			}
 		})
@@ -296,7 +299,7 @@ func TestInvalidSettings(t *testing.T) {
 
 // jobOf answers a ReadJob with a job, or none.
 func jobOf(read ReadJob, version uint64) JobRead {
-	answer := JobRead{Ref: read.Ref, Config: orrery.ClusterConfig{}.WithDefaults()}
+	answer := JobRead{Ref: read.Ref, Config: job.ClusterConfig{}.WithDefaults()}
 	if version != 0 {
 		answer.Definition = store.Define(
 			&orrerypb.JobRecord{Uid: 4, Version: version, Job: shell("a", "@manually")}, answer.Config,
@@ -319,7 +322,7 @@ func TestAWriteIsRecomputedAfterAConcurrentChange(t *testing.T) {
 		env.Give(Proposed{
 			Ref:    p.Ref,
 			Fate:   FateApplied,
-			Answer: &orrerypb.Answer{Code: string(orrery.Unavailable), Text: "it changed"},
+			Answer: &orrerypb.Answer{Code: string(check.Unavailable), Text: "it changed"},
 		})
 		if sent := env.Taken(); len(sent) != 0 {
 			t.Fatalf("sent without a pause: %v", sent)
@@ -333,9 +336,9 @@ func TestAWriteIsRecomputedAfterAConcurrentChange(t *testing.T) {
 	env.Give(Proposed{
 		Ref:    asked[Propose](t, env).Ref,
 		Fate:   FateApplied,
-		Answer: &orrerypb.Answer{Code: string(orrery.Unavailable)},
+		Answer: &orrerypb.Answer{Code: string(check.Unavailable)},
 	})
-	if r := answered(t, env); codeOf(r) != orrery.Unavailable {
+	if r := answered(t, env); codeOf(r) != check.Unavailable {
 		t.Fatalf("answered %v: another copy of the request may still be taken", r)
 	}
 	t.Run("a conflict is returned", func(t *testing.T) {
@@ -347,8 +350,8 @@ func TestAWriteIsRecomputedAfterAConcurrentChange(t *testing.T) {
 		if p.Command.GetPutJob().GetCheckVersion() != 5 {
 			t.Fatalf("proposed %v", p.Command)
 		}
-		env.Give(Proposed{Ref: p.Ref, Fate: FateApplied, Answer: &orrerypb.Answer{Code: string(orrery.Conflict)}})
-		if r := answered(t, env); codeOf(r) != orrery.Conflict {
+		env.Give(Proposed{Ref: p.Ref, Fate: FateApplied, Answer: &orrerypb.Answer{Code: string(check.Conflict)}})
+		if r := answered(t, env); codeOf(r) != check.Conflict {
 			t.Fatalf("answered %v", r)
 		}
 	})
@@ -399,7 +402,7 @@ func TestRunOnCreate(t *testing.T) {
 		run := asked[Propose](t, env)
 		env.Give(LeadershipLost{Term: 1}, Proposed{Ref: run.Ref, Fate: FateRefused})
 		env.Pass(requestDeadline)
-		if r := answered(t, env); codeOf(r) != orrery.Unknown {
+		if r := answered(t, env); codeOf(r) != check.Unknown {
 			t.Fatalf("answered %v", r)
 		}
 	})
@@ -464,10 +467,10 @@ func TestWritesOfAJobAreComputedFromIt(t *testing.T) {
 }
 
 func TestAManualRunHasADate(t *testing.T) {
-	job := orrery.Job{Name: "a", Schedule: "@manually", Timezone: "Pacific/Kiritimati", ForDate: orrery.ForPrevious}
-	def := store.Define(&orrerypb.JobRecord{Uid: 1, Version: 1, Job: wire.FromJob(job)}, orrery.ClusterConfig{})
-	march := orrery.NewDate(2027, 3, 1)
-	runFor := func(date orrery.Date) *orrerypb.Request {
+	j := job.Job{Name: "a", Schedule: "@manually", Timezone: "Pacific/Kiritimati", ForDate: schedule.ForPrevious}
+	def := store.Define(&orrerypb.JobRecord{Uid: 1, Version: 1, Job: wire.FromJob(j)}, job.ClusterConfig{})
+	march := schedule.NewDate(2027, 3, 1)
+	runFor := func(date schedule.Date) *orrerypb.Request {
 		return &orrerypb.Request{
 			Body: &orrerypb.Request_RunForDate{RunForDate: &orrerypb.RunRequest{Name: "a", Date: int32(date)}},
 		}
@@ -475,15 +478,15 @@ func TestAManualRunHasADate(t *testing.T) {
 	for name, test := range map[string]struct {
 		request *orrerypb.Request
 		version uint32
-		date    orrery.Date
-		code    orrery.Code
+		date    schedule.Date
+		code    check.Code
 	}{
 		"the day before today in the job's zone": {
-			runJob("a"), store.Version, orrery.DateOf(actortest.Epoch.Add(14*time.Hour), time.UTC) - 1, "",
+			runJob("a"), store.Version, schedule.DateOf(actortest.Epoch.Add(14*time.Hour), time.UTC) - 1, "",
 		},
 		"the given one":         {runFor(march), store.Version, march, ""},
-		"which must be one":     {runFor(1), store.Version, 0, orrery.Invalid},
-		"and needs all servers": {runFor(march), 5, 0, orrery.Conflict},
+		"which must be one":     {runFor(1), store.Version, 0, check.Invalid},
+		"and needs all servers": {runFor(march), 5, 0, check.Conflict},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env, _ := newLeadingGateway()
@@ -495,11 +498,11 @@ func TestAManualRunHasADate(t *testing.T) {
 				Version:    test.version,
 			})
 			if test.code != "" {
-				if a := answered(t, env).GetAnswer(); orrery.Code(a.GetCode()) != test.code {
+				if a := answered(t, env).GetAnswer(); check.Code(a.GetCode()) != test.code {
 					t.Fatalf("answered %v, want %s", a, test.code)
 				}
 			} else if run := asked[Propose](t, env).Command.GetTrigger().GetManual(); run.GetJob() != "a" ||
-				orrery.Date(run.GetDate()) != test.date {
+				schedule.Date(run.GetDate()) != test.date {
 				t.Fatalf("proposed %v, want the date %v", run, test.date)
 			}
 		})
@@ -507,7 +510,7 @@ func TestAManualRunHasADate(t *testing.T) {
 }
 
 func TestCommandsOfWritesWithoutAJob(t *testing.T) {
-	config := wire.FromConfig(orrery.ClusterConfig{}.WithDefaults())
+	config := wire.FromConfig(job.ClusterConfig{}.WithDefaults())
 	for name, test := range map[string]struct {
 		request *orrerypb.Request
 		right   func(*orrerypb.Command) bool
@@ -557,7 +560,7 @@ func TestClearHistoryWaitsForTheVersion(t *testing.T) {
 	env.Give(ask(1, clearHistory("a")))
 	env.Give(raised(asked[ReadJob](t, env), 1))
 	r := answered(t, env)
-	if codeOf(r) != orrery.Conflict ||
+	if codeOf(r) != check.Conflict ||
 		!strings.Contains(r.GetAnswer().GetText(), "needs version 2 of apply and the cluster is at 1") {
 		t.Fatalf("answered %v", r)
 	}
@@ -642,7 +645,7 @@ func TestAnImportedJobKeepsItsCounts(t *testing.T) {
 		"errors likewise":      {Errors: maxTally + 1},
 		"an end before 1970":   {LastErrorNs: -1},
 	} {
-		if _, err := put(jobEdit{at: actortest.Epoch}, wrong); orrery.CodeOf(err) != orrery.Invalid {
+		if _, err := put(jobEdit{at: actortest.Epoch}, wrong); check.CodeOf(err) != check.Invalid {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -696,7 +699,7 @@ func TestCountersWaitForAStateThatCanHoldThem(t *testing.T) {
 			env.Pass(retryRefusedAfter)
 		}
 		answers = append(answers, actortest.OfType[Answered](env.Taken())...)
-		if len(answers) != 1 || codeOf(answers[0].Response) != orrery.Unavailable {
+		if len(answers) != 1 || codeOf(answers[0].Response) != check.Unavailable {
 			t.Fatalf("answered %v", answers)
 		}
 	})

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -61,7 +61,7 @@ func (g *Gateway) listRead(r *clientRequest, m JobRead) {
 	var err error
 	if backfill := r.body.GetStartBackfill(); backfill != nil {
 		if g.edits.writeAny(backfill.GetNames()) {
-			r.refusal = refusal(orrery.Unavailable, "a job of the backfill is being edited")
+			r.refusal = refusal(check.Unavailable, "a job of the backfill is being edited")
 			g.retryAfter(r, retryRefusedAfter)
 			return
 		}
@@ -104,7 +104,7 @@ func (l *pendingList) command(
 		e := edit(l.reads[i])
 		command, err := e.put(e.withDroppedKeys(put, author))
 		if err != nil {
-			return nil, orrery.Errorf(orrery.CodeOf(err), "job %s: %v", put.GetJob().GetName(), err)
+			return nil, check.Errorf(check.CodeOf(err), "job %s: %v", put.GetJob().GetName(), err)
 		}
 		list.Puts = append(list.Puts, command.PutJob)
 	}

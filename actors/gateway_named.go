@@ -3,9 +3,11 @@ package actors
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -14,22 +16,22 @@ import (
 
 // writeNamed returns the command that writes a named definition, without the fields that it does not use.
 // What depends on other definitions is checked by the state.
-func writeNamed(request *orrerypb.WriteNamed, config orrery.ClusterConfig) (*orrerypb.Command_WriteNamed, error) {
+func writeNamed(request *orrerypb.WriteNamed, config job.ClusterConfig) (*orrerypb.Command_WriteNamed, error) {
 	kind, name := request.GetNamed().GetKind(), request.GetNamed().GetName()
 	command := &orrerypb.WriteNamed{CheckVersion: request.GetCheckVersion()}
-	pause := wire.ToPause(request.GetNamed())
+	p := wire.ToPause(request.GetNamed())
 	var err error
 	switch {
 	case kind != wire.KindCalendar && kind != wire.KindPause && kind != wire.KindResource && kind != wire.KindScope:
-		err = orrery.Invalidf("kind %q: expected calendar, pause, resource or scope", kind)
+		err = check.Invalidf("kind %q: expected calendar, pause, resource or scope", kind)
 	case request.GetDelete():
 		command.Named = &orrerypb.Named{Kind: kind, Name: name}
 		command.Delete = true
-	case request.GetResume() && (kind != wire.KindPause || pause.Missed > orrery.MissedSkip):
-		err = orrery.Invalidf("resume %s %q with missed %d: expected a pause, and skip, once, all or the default",
-			kind, name, pause.Missed)
+	case request.GetResume() && (kind != wire.KindPause || p.Missed > pause.MissedSkip):
+		err = check.Invalidf("resume %s %q with missed %d: expected a pause, and skip, once, all or the default",
+			kind, name, p.Missed)
 	case request.GetResume():
-		command.Named = wire.FromPause(orrery.Pause{Name: name, Missed: pause.Missed})
+		command.Named = wire.FromPause(pause.Pause{Name: name, Missed: p.Missed})
 		command.Resume = true
 	case kind == wire.KindCalendar:
 		calendar := wire.ToCalendar(request.GetNamed())
@@ -41,9 +43,9 @@ func writeNamed(request *orrerypb.WriteNamed, config orrery.ClusterConfig) (*orr
 		scope := wire.ToScope(request.GetNamed())
 		command.Named, err = wire.FromScope(scope), scope.Validate()
 	default:
-		pause.Resumed = time.Time{}
-		pause.ResumedMissed = orrery.MissedDefault
-		command.Named, err = wire.FromPause(pause), pause.Validate(config)
+		p.Resumed = time.Time{}
+		p.ResumedMissed = pause.MissedDefault
+		command.Named, err = wire.FromPause(p), p.Validate(config)
 	}
 	return &orrerypb.Command_WriteNamed{WriteNamed: command}, err
 }
@@ -63,7 +65,7 @@ func (g *Gateway) edit(read JobRead, at time.Time) jobEdit {
 }
 
 // timeline is [store.Catalog.Timeline] for the job, which may not exist.
-func (e jobEdit) timeline() (*orrery.Schedule, time.Time) {
+func (e jobEdit) timeline() (*schedule.Schedule, time.Time) {
 	if e.Definition == nil {
 		return nil, time.Time{}
 	}
@@ -71,7 +73,7 @@ func (e jobEdit) timeline() (*orrery.Schedule, time.Time) {
 }
 
 // decide decides the due times of a job with a readable schedule, or returns the pause that holds it.
-func (e jobEdit) decide() (d orrery.Decision, heldBy string) {
+func (e jobEdit) decide() (d schedule.Decision, heldBy string) {
 	schedule, head := e.timeline()
 	pauses := e.Catalog.JobPauses(head, e.at).OfJob(e.Job.Name, e.Job.Scope())
 	d, window := pauses.Decide(schedule, e.Job.MisfirePolicy(e.Config), head, e.at)
@@ -80,8 +82,8 @@ func (e jobEdit) decide() (d orrery.Decision, heldBy string) {
 
 // keptDue returns the first due time that an edit leaves undecided instead of settling it, or zero. An edit keeps past
 // due times if the scheduler is paused or a pause holds the job, and the next version still has them.
-func (e jobEdit) keptDue(job orrery.Job, settled orrery.Decision) time.Time {
-	if settled.Skipped.Reason != orrery.ReasonPaused || job.Disabled || e.dropsHeld {
+func (e jobEdit) keptDue(job job.Job, settled schedule.Decision) time.Time {
+	if settled.Skipped.Reason != execution.ReasonPaused || job.Disabled || e.dropsHeld {
 		return time.Time{}
 	}
 	_, heldBy := e.decide()
@@ -92,9 +94,9 @@ func (e jobEdit) keptDue(job orrery.Job, settled orrery.Decision) time.Time {
 }
 
 // settleBefore returns the part of settled, which skips all past due times, that precedes the due time kept.
-func (e jobEdit) settleBefore(settled orrery.Decision, kept time.Time) orrery.Decision {
+func (e jobEdit) settleBefore(settled schedule.Decision, kept time.Time) schedule.Decision {
 	if kept.Equal(settled.Due) {
-		return orrery.Decision{Next: kept}
+		return schedule.Decision{Next: kept}
 	}
 	times, _ := e.timeline()
 	settled.Skipped.To = times.Prev(kept.Add(-1))
@@ -105,10 +107,10 @@ func (e jobEdit) settleBefore(settled orrery.Decision, kept time.Time) orrery.De
 // firstSharedDue returns the stored job's head if a job has the same undecided due times, each for the same date. If
 // only the job's days are new, it returns the first undecided due time after the last day that differs. Otherwise it
 // returns zero.
-func (e jobEdit) firstSharedDue(job orrery.Job) time.Time {
-	same := job
+func (e jobEdit) firstSharedDue(j job.Job) time.Time {
+	same := j
 	isAhead := func(expiry time.Time) bool { return expiry.IsZero() || expiry.After(e.at) }
-	if isAhead(job.ExpiresAt) && isAhead(e.Job.ExpiresAt) {
+	if isAhead(j.ExpiresAt) && isAhead(e.Job.ExpiresAt) {
 		same.ExpiresAt = e.Job.ExpiresAt
 	}
 	former, due := e.timeline()
@@ -118,12 +120,12 @@ func (e jobEdit) firstSharedDue(job orrery.Job) time.Time {
 	if !feature.Has(e.Version, feature.PausedEdits) {
 		return time.Time{}
 	}
-	next := e.timelineAs(job, due)
+	next := e.timelineAs(j, due)
 	switch {
 	case next == nil:
 	case schedule.Agree(former, next, due, e.at):
 		return due
-	case jobs.SameButForDays(e.Job, job):
+	case job.SameButForDays(e.Job, j):
 		return schedule.AgreeSince(former, next, due, e.at)
 	}
 	return time.Time{}
@@ -131,7 +133,7 @@ func (e jobEdit) firstSharedDue(job orrery.Job) time.Time {
 
 // timelineAs returns the due times from head on that the Scheduler will find once job is stored, each by the calendars
 // of its time. The result is nil if the schedule cannot be read.
-func (e jobEdit) timelineAs(job orrery.Job, head time.Time) *orrery.Schedule {
+func (e jobEdit) timelineAs(job job.Job, head time.Time) *schedule.Schedule {
 	record := &orrerypb.JobRecord{Job: wire.FromJob(job), CreatedNs: e.Definition.Record.GetCreatedNs()}
 	state := &orrerypb.JobState{NextNs: wire.Nanos(head), Revision: e.Catalog.Revision()}
 	times, _ := e.Catalog.Timeline(store.Define(record, e.Config), state)

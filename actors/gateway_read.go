@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -132,7 +132,7 @@ func (g *Gateway) verified(m store.Verified) {
 			g.readState(c.request)
 		} else {
 			g.env.Emit(ProbeReadUnverified)
-			c.request.refusal = refusal(orrery.Unavailable, "%s could not make sure that it leads", g.env.Self())
+			c.request.refusal = refusal(check.Unavailable, "%s could not make sure that it leads", g.env.Self())
 			g.retryAfter(c.request, retryRefusedAfter)
 		}
 	}

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -61,7 +61,7 @@ func (g *Gateway) passOver(sent origin) {
 
 // readerAnswered puts a server back into the rotation if a reply is the one that it owes.
 func (g *Gateway) readerAnswered(m *orrerypb.ClientReply) {
-	if orrery.Code(m.GetResponse().GetAnswer().GetCode()) == orrery.Unavailable {
+	if check.Code(m.GetResponse().GetAnswer().GetCode()) == check.Unavailable {
 		return
 	}
 	for i := range g.readers {

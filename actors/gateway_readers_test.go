@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -33,7 +33,7 @@ func TestAServerThatFailsCostsOneSlowRead(t *testing.T) {
 						case s.To.Member != failing:
 							env.Give(reply(request, ""))
 						case refuses:
-							env.Give(reply(request, orrery.Unavailable))
+							env.Give(reply(request, check.Unavailable))
 						}
 					}
 				}

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // settingsDelay is how long a write waits before it looks again whether the settings are written: a few commits.
@@ -45,6 +45,6 @@ func (g *Gateway) readsSettingsEarly(r *clientRequest) bool {
 // awaitSettings routes a request again a little later.
 func (g *Gateway) awaitSettings(r *clientRequest) {
 	g.env.Emit(probeSettingsAwaited)
-	r.refusal = refusal(orrery.Unavailable, "the cluster's settings are being written")
+	r.refusal = refusal(check.Unavailable, "the cluster's settings are being written")
 	g.retryAfter(r, settingsDelay)
 }

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -57,7 +57,7 @@ func answered(t *testing.T, env *actortest.Env) *orrerypb.Response {
 	return got[0].Response
 }
 
-func codeOf(r *orrerypb.Response) orrery.Code { return orrery.Code(r.GetAnswer().GetCode()) }
+func codeOf(r *orrerypb.Response) check.Code { return check.Code(r.GetAnswer().GetCode()) }
 
 // sentRequest is the one request that was passed on to a member.
 func sentRequest(t *testing.T, env *actortest.Env, member string) *orrerypb.ClientRequest {
@@ -69,7 +69,7 @@ func sentRequest(t *testing.T, env *actortest.Env, member string) *orrerypb.Clie
 	return got[0].(*orrerypb.ClientRequest)
 }
 
-func reply(to *orrerypb.ClientRequest, code orrery.Code) *orrerypb.ClientReply {
+func reply(to *orrerypb.ClientRequest, code check.Code) *orrerypb.ClientReply {
 	return &orrerypb.ClientReply{
 		Id:          to.GetId(),
 		Incarnation: to.GetIncarnation(),
@@ -138,29 +138,29 @@ func TestUnavailableMeansNoEffect(t *testing.T) {
 	for name, test := range map[string]struct {
 		request *orrerypb.Request
 		then    func(*actortest.Env)
-		want    orrery.Code
+		want    check.Code
 	}{
-		"no leader was known": {cancelRun(), func(*actortest.Env) {}, orrery.Unavailable},
+		"no leader was known": {cancelRun(), func(*actortest.Env) {}, check.Unavailable},
 		"the own member was about to lead": {
-			cancelRun(), func(env *actortest.Env) { env.Give(LeaderHeard{Term: 1, Leader: "m1"}) }, orrery.Unavailable,
+			cancelRun(), func(env *actortest.Env) { env.Give(LeaderHeard{Term: 1, Leader: "m1"}) }, check.Unavailable,
 		},
-		"it was sent": {cancelRun(), sentTo2, orrery.Unknown},
+		"it was sent": {cancelRun(), sentTo2, check.Unknown},
 		"it was sent and turned away": {cancelRun(), func(env *actortest.Env) {
 			sentTo2(env)
 			for range 30 {
 				for _, s := range env.Taken() {
 					if sent, ok := s.Msg.(*orrerypb.ClientRequest); ok {
-						env.Give(reply(sent, orrery.Unavailable))
+						env.Give(reply(sent, check.Unavailable))
 					}
 				}
 				env.Pass(retryRefusedAfter)
 			}
-		}, orrery.Unavailable},
-		"a read was sent":            {getJob("a", true), sentTo2, orrery.Unavailable},
-		"it is proposed":             {cancelRun(), leading, orrery.Unknown},
-		"its proposals were refused": {cancelRun(), fate(FateRefused), orrery.Unavailable},
-		"one of them is unknown":     {cancelRun(), fate(FateUnknown), orrery.Unknown},
-		"the job was not even read":  {putJob(shell("a", "@manually")), leading, orrery.Unavailable},
+		}, check.Unavailable},
+		"a read was sent":            {getJob("a", true), sentTo2, check.Unavailable},
+		"it is proposed":             {cancelRun(), leading, check.Unknown},
+		"its proposals were refused": {cancelRun(), fate(FateRefused), check.Unavailable},
+		"one of them is unknown":     {cancelRun(), fate(FateUnknown), check.Unknown},
+		"the job was not even read":  {putJob(shell("a", "@manually")), leading, check.Unavailable},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env, _ := newTestGateway()
@@ -190,12 +190,12 @@ func TestARetryHasOneEffect(t *testing.T) {
 	first := sentRequest(t, env, "m2")
 	env.Pass(resendAfter)
 	second := sentRequest(t, env, "m2")
-	env.Give(reply(second, orrery.Unavailable)) // turned away
+	env.Give(reply(second, check.Unavailable)) // turned away
 	env.Pass(retryRefusedAfter)
 	third := sentRequest(t, env, "m2")
 	env.Give(LeaderHeard{Term: 2, Leader: "m3"})
 	fourth := sentRequest(t, env, "m3")
-	env.Give(reply(fourth, orrery.Unknown)) // it lost its lead meanwhile
+	env.Give(reply(fourth, check.Unknown)) // it lost its lead meanwhile
 	env.Pass(retryRefusedAfter)
 	fifth := sentRequest(t, env, "m3")
 	ids := []uint64{first.GetId(), second.GetId(), third.GetId(), fourth.GetId(), fifth.GetId()}
@@ -215,7 +215,7 @@ func TestARetryHasOneEffect(t *testing.T) {
 	if code := codeOf(answered(t, env)); code != "" || len(env.Armed) != 0 {
 		t.Fatalf("answered %s, %d timers are left", code, len(env.Armed))
 	}
-	env.Give(reply(second, orrery.NotFound))
+	env.Give(reply(second, check.NotFound))
 	env.Pass(2 * requestDeadline)
 	if sent := env.Taken(); len(sent) != 0 {
 		t.Fatalf("after the answer: %v", sent)
@@ -283,7 +283,7 @@ func TestADeposedLeaderAsksTheNext(t *testing.T) {
 			t.Fatalf("sent %v", got)
 		}
 		reported := got[0].(*orrerypb.ClientReply)
-		if reported.GetId() != 4 || reported.GetIncarnation() != 6 || codeOf(reported.GetResponse()) != orrery.Unknown {
+		if reported.GetId() != 4 || reported.GetIncarnation() != 6 || codeOf(reported.GetResponse()) != check.Unknown {
 			t.Fatalf("sent %v", reported)
 		}
 	})
@@ -338,11 +338,11 @@ func TestRefusalsGiveAReason(t *testing.T) {
 	}
 	env.Give(LeaderHeard{Term: 1, Leader: "m2"})
 	for ref, test := range []struct {
-		code       orrery.Code // from the other member
+		code       check.Code // from the other member
 		said, want string
 	}{
-		{orrery.Unavailable, "m2 does not lead", "m2 does not lead"},
-		{orrery.Unknown, "m2 lost its lead", "it may or may not have happened: m2 lost its lead"},
+		{check.Unavailable, "m2 does not lead", "m2 does not lead"},
+		{check.Unknown, "m2 lost its lead", "it may or may not have happened: m2 lost its lead"},
 	} {
 		env.Give(ask(uint64(ref)+2, runJob("a")))
 		answer := reply(sentRequest(t, env, "m2"), test.code)
@@ -366,15 +366,15 @@ func TestARequestIsForwardedOnlyOnce(t *testing.T) {
 	)
 	sent := env.Taken()
 	got := actortest.SentTo(sent, "m3", GatewayName)
-	if len(sent) != 1 || len(got) != 1 || codeOf(got[0].(*orrerypb.ClientReply).GetResponse()) != orrery.Unavailable {
+	if len(sent) != 1 || len(got) != 1 || codeOf(got[0].(*orrerypb.ClientReply).GetResponse()) != check.Unavailable {
 		t.Fatalf("sent %v", sent)
 	}
 	t.Run("a client's is, and answered where it came from", func(t *testing.T) {
 		env.Give(&orrerypb.ClientRequest{Id: 4, Member: "c1", Actor: "client", Request: runJob("a")})
-		env.Give(reply(sentRequest(t, env, "m2"), orrery.NotFound))
+		env.Give(reply(sentRequest(t, env, "m2"), check.NotFound))
 		got := actortest.SentTo(env.Taken(), "c1", "client")
 		if len(got) != 1 || got[0].(*orrerypb.ClientReply).GetId() != 4 ||
-			codeOf(got[0].(*orrerypb.ClientReply).GetResponse()) != orrery.NotFound {
+			codeOf(got[0].(*orrerypb.ClientReply).GetResponse()) != check.NotFound {
 			t.Fatalf("answered %v", got)
 		}
 	})
@@ -436,7 +436,7 @@ func TestGatewayRefusesInvalidRequests(t *testing.T) {
 				env.Give(JobRead{Ref: read.Ref})
 				sent = env.Taken()
 			}
-			if len(sent) != 1 || codeOf(sent[0].Msg.(Answered).Response) != orrery.Invalid ||
+			if len(sent) != 1 || codeOf(sent[0].Msg.(Answered).Response) != check.Invalid ||
 				sent[0].Msg.(Answered).Response.GetAnswer().GetText() == "" {
 				t.Fatalf("sent %v", sent)
 			}
@@ -476,7 +476,7 @@ func TestGatewayBoundsOpenRequests(t *testing.T) {
 	}
 	env.Give(ask(1<<20, runJob("a")))
 	r := answered(t, env)
-	if codeOf(r) != orrery.Unavailable || !strings.Contains(r.GetAnswer().GetText(), fmt.Sprint(maxOpen)) {
+	if codeOf(r) != check.Unavailable || !strings.Contains(r.GetAnswer().GetText(), fmt.Sprint(maxOpen)) {
 		t.Fatalf("answered %v", r)
 	}
 	env.Pass(requestDeadline)
@@ -534,8 +534,8 @@ func TestAnAgentAsksAServer(t *testing.T) {
 	if len(got) != 3 || got[0] == got[1] || got[0] != got[2] || got[0] > "s2" || got[1] > "s2" {
 		t.Fatalf("asked %v", got)
 	}
-	env.Give(reply(last, orrery.NotFound))
-	if code := codeOf(answered(t, env)); code != orrery.NotFound {
+	env.Give(reply(last, check.NotFound))
+	if code := codeOf(answered(t, env)); code != check.NotFound {
 		t.Fatalf("answered %s", code)
 	}
 }
@@ -546,7 +546,7 @@ func TestAnAnswerForAnEarlierIncarnationIsDropped(t *testing.T) {
 	env.Starts = 2
 	env.Give(LeaderHeard{Term: 1, Leader: "s1"}, ask(1, runJob("a")))
 	sent := sentRequest(t, env, "s1")
-	stale := reply(sent, orrery.NotFound)
+	stale := reply(sent, check.NotFound)
 	stale.Incarnation = 1
 	env.Give(stale)
 	if got := env.Taken(); len(got) != 0 {
@@ -630,7 +630,7 @@ func TestAConsistentReadThatCannotBeVerified(t *testing.T) {
 		env, _ := newLeadingGateway()
 		env.Give(ask(1, getJob("a", true)))
 		env.Pass(requestDeadline)
-		if r := answered(t, env); codeOf(r) != orrery.Unavailable || len(env.Actor.(*Gateway).checks.waiting) != 0 {
+		if r := answered(t, env); codeOf(r) != check.Unavailable || len(env.Actor.(*Gateway).checks.waiting) != 0 {
 			t.Fatalf("answered %v", r)
 		}
 	})
@@ -673,7 +673,7 @@ func TestAnAnswerTooLongForAMessageSaysSo(t *testing.T) {
 	long := &orrerypb.Response{Executions: []*orrerypb.ExecutionRecord{{Reason: strings.Repeat("x", maxReplyBytes)}}}
 	env.Give(ReadDone{Ref: read.Ref, Response: long})
 	got := actortest.SentTo(env.Taken(), "a1", GatewayName)[0].(*orrerypb.ClientReply)
-	if codeOf(got.GetResponse()) != orrery.Invalid || proto.Size(got) > 1<<10 {
+	if codeOf(got.GetResponse()) != check.Invalid || proto.Size(got) > 1<<10 {
 		t.Fatalf("%d bytes, %v", proto.Size(got), got.GetResponse().GetAnswer())
 	}
 }

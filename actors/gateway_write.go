@@ -9,9 +9,12 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -33,7 +36,7 @@ type pendingWrite struct {
 	ref      uint64           // of the pending query
 	settings uint64           // [settingsWrites.ended] when it began
 	written  *orrerypb.Answer // the job is written and should now run; nil: not yet
-	date     orrery.Date      // of that run
+	date     schedule.Date    // of that run
 	list     *pendingList     // nil: it is a write of a single object
 }
 
@@ -71,15 +74,15 @@ func (g *Gateway) beginWrite(r *clientRequest) {
 		g.beginList(r, namesIn(b.WriteJobs))
 		return
 	case *orrerypb.Request_StartBackfill:
-		if n := len(b.StartBackfill.GetNames()); n == 0 || n > orrery.MaxFires {
-			g.finish(r, refusalOf(orrery.Invalidf("backfill of %d jobs: expected 1 to %d", n, orrery.MaxFires)))
+		if n := len(b.StartBackfill.GetNames()); n == 0 || n > schedule.MaxFires {
+			g.finish(r, refusalOf(check.Invalidf("backfill of %d jobs: expected 1 to %d", n, schedule.MaxFires)))
 			return
 		}
 		g.beginList(r, b.StartBackfill.GetNames())
 		return
 	case *orrerypb.Request_Cancel:
 		command.Body = &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{
-			Execution: b.Cancel.GetExecution(), Reason: string(orrery.ReasonUser),
+			Execution: b.Cancel.GetExecution(), Reason: string(execution.ReasonUser),
 		}}
 	case *orrerypb.Request_Pause:
 		command.Body = setPaused(b.Pause.GetPaused(), false)
@@ -93,7 +96,7 @@ func (g *Gateway) beginWrite(r *clientRequest) {
 	g.propose(r, command, g.clock.Now())
 }
 
-func runCommand(job string, date orrery.Date) *orrerypb.Command_Trigger {
+func runCommand(job string, date schedule.Date) *orrerypb.Command_Trigger {
 	return &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{
 		Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: job, Date: int32(date)}},
 	}}
@@ -196,7 +199,7 @@ func (g *Gateway) jobRead(m JobRead) {
 		return
 	}
 	if command.GetTrigger().GetManual() != nil && g.edits.changeDate(edit) {
-		r.refusal = refusal(orrery.Unavailable, "job %q is being edited", edit.Job.Name)
+		r.refusal = refusal(check.Unavailable, "job %q is being edited", edit.Job.Name)
 		g.retryAfter(r, retryRefusedAfter)
 		return
 	}
@@ -274,7 +277,7 @@ func (g *Gateway) proposed(m Proposed) {
 // retryWrite routes a write again: immediately if there is another leader, or after a delay if this
 // one may still accept it.
 func (g *Gateway) retryWrite(r *clientRequest, why string) {
-	r.refusal = refusal(orrery.Unavailable, "%s", why)
+	r.refusal = refusal(check.Unavailable, "%s", why)
 	if g.term != r.write.term {
 		g.route(r)
 		return
@@ -294,7 +297,7 @@ func (g *Gateway) applied(r *clientRequest, answer *orrerypb.Answer, job *orrery
 	switch {
 	case answer.GetWritesPaused(), answer.GetNoRoom():
 		g.refusedByPause(r, answer)
-	case orrery.Code(answer.GetCode()) == orrery.Unavailable:
+	case check.Code(answer.GetCode()) == check.Unavailable:
 		g.recompute(r, answer)
 	case r.write.written != nil:
 		done.Answer = withExecution(r.write.written, answer)
@@ -318,10 +321,10 @@ func (g *Gateway) decided(r *clientRequest, response *orrerypb.Response) {
 
 // emitAnswerProbes emits probes for rare answers of the state.
 func (g *Gateway) emitAnswerProbes(r *clientRequest, answer *orrerypb.Answer) {
-	switch orrery.Code(answer.GetCode()) {
-	case orrery.Unavailable:
+	switch check.Code(answer.GetCode()) {
+	case check.Unavailable:
 		g.env.Emit(ProbeWriteThwarted)
-	case orrery.Conflict:
+	case check.Conflict:
 		g.env.Emit(ProbeWriteRefused)
 	}
 }
@@ -349,7 +352,7 @@ func withExecution(written, run *orrerypb.Answer) *orrerypb.Answer {
 
 // refusalOf returns the answer to an invalid request.
 func refusalOf(err error) *orrerypb.Response {
-	return &orrerypb.Response{Answer: refusal(orrery.CodeOf(err), "%s", err)}
+	return &orrerypb.Response{Answer: refusal(check.CodeOf(err), "%s", err)}
 }
 
 // versionWanted reports whether a write depends on the state's version rather than on a job:
@@ -420,16 +423,18 @@ func (g *Gateway) versionRead(m VersionRead) {
 		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_Repair:
 		command.Body = &orrerypb.Command_Repair{Repair: b.Repair}
-		err = cmp.Or(g.checkRaised(command, m.Version), orrery.CheckResults(b.Repair.GetResults()))
+		err = cmp.Or(g.checkRaised(command, m.Version), job.CheckResults(b.Repair.GetResults()))
 	case *orrerypb.Request_RepairItems:
 		repair := b.RepairItems
 		command.Body = &orrerypb.Command_Repair{Repair: repair}
 		err = cmp.Or(
-			checkChosen(repair.GetItems()), g.checkRaised(command, m.Version), orrery.CheckResults(repair.GetResults()),
+			checkChosen(repair.GetItems()), g.checkRaised(command, m.Version), job.CheckResults(repair.GetResults()),
 		)
 	case *orrerypb.Request_CancelItems:
 		command.Body = &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{
-			Execution: b.CancelItems.GetExecution(), Reason: string(orrery.ReasonUser), Items: b.CancelItems.GetItems(),
+			Execution: b.CancelItems.GetExecution(),
+			Reason:    string(execution.ReasonUser),
+			Items:     b.CancelItems.GetItems(),
 		}}
 		err = cmp.Or(checkChosen(b.CancelItems.GetItems()), g.checkRaised(command, m.Version))
 	case *orrerypb.Request_Approve:
@@ -498,7 +503,7 @@ func (g *Gateway) versionRead(m VersionRead) {
 // checkChosen rejects a request for single items that names none: its command would act on all.
 func checkChosen(items []string) error {
 	if len(items) == 0 {
-		return orrery.Invalidf("items: missing: expected at least one item or member")
+		return check.Invalidf("items: missing: expected at least one item or member")
 	}
 	return nil
 }
@@ -535,7 +540,7 @@ func (g *Gateway) waitsForVersion(r *clientRequest, c *orrerypb.Command, version
 	if err == nil {
 		return false
 	}
-	r.refusal = refusal(orrery.Unavailable, "%s", err)
+	r.refusal = refusal(check.Unavailable, "%s", err)
 	g.retryAfter(r, retryRefusedAfter)
 	return true
 }

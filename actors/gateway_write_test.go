@@ -5,9 +5,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/message"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -43,7 +45,7 @@ func TestPausesOfWrites(t *testing.T) {
 
 // A write during a pause is refused immediately, by the leader and by a forwarding member.
 func TestAWriteDuringAPauseIsRefused(t *testing.T) {
-	refused := &orrerypb.Answer{Code: string(orrery.Unavailable), Text: store.WritesPausedText, WritesPaused: true}
+	refused := &orrerypb.Answer{Code: string(check.Unavailable), Text: store.WritesPausedText, WritesPaused: true}
 	wantPaused := func(t *testing.T, env *actortest.Env) {
 		t.Helper()
 		if r := answered(t, env); !r.GetAnswer().GetWritesPaused() {
@@ -60,7 +62,7 @@ func TestAWriteDuringAPauseIsRefused(t *testing.T) {
 	passedOn := func(t *testing.T) (*actortest.Env, *orrerypb.ClientReply) {
 		env, _ := newTestGateway()
 		env.Give(LeaderHeard{Term: 1, Leader: "m2"}, ask(1, putJob(shell("a", "@manually"))))
-		answer := reply(sentRequest(t, env, "m2"), orrery.Unavailable)
+		answer := reply(sentRequest(t, env, "m2"), check.Unavailable)
 		answer.Response.Answer = refused
 		return env, answer
 	}
@@ -72,7 +74,7 @@ func TestAWriteDuringAPauseIsRefused(t *testing.T) {
 	t.Run("but not while another copy may still be executed", func(t *testing.T) {
 		env, first := passedOn(t)
 		env.Pass(resendAfter)
-		second := reply(sentRequest(t, env, "m2"), orrery.Unavailable)
+		second := reply(sentRequest(t, env, "m2"), check.Unavailable)
 		second.Response.Answer = refused
 		env.Give(second)
 		if sent := env.Taken(); len(sent) != 0 {
@@ -141,7 +143,7 @@ func TestAnAbandonedWriteLeavesTheQueue(t *testing.T) {
 	env.Taken()
 	env.Pass(requestDeadline)
 	for _, reported := range actortest.OfType[Answered](env.Taken()) {
-		if codeOf(reported.Response) != orrery.Unavailable {
+		if codeOf(reported.Response) != check.Unavailable {
 			t.Errorf("sent %v", reported)
 		}
 	}
@@ -193,7 +195,7 @@ func TestWriteQueuesEndWithTheLeadership(t *testing.T) {
 }
 
 func TestARunWaitsOnlyForAnEditThatChangesItsDate(t *testing.T) {
-	for forDate, waits := range map[orrery.ForDate]bool{orrery.ForSame: false, orrery.ForPrevious: true} {
+	for forDate, waits := range map[schedule.ForDate]bool{schedule.ForSame: false, schedule.ForPrevious: true} {
 		env, _ := newLeadingGateway()
 		answerRead := func(read ReadJob) {
 			job := jobOf(read, 1)
@@ -222,7 +224,7 @@ func TestARunWaitsOnlyForAnEditThatChangesItsDate(t *testing.T) {
 
 func TestAJobIsNotComputedFromSettingsThatAreBeingReplaced(t *testing.T) {
 	config := &orrerypb.Request{Body: &orrerypb.Request_Config{
-		Config: &orrerypb.SetClusterConfig{Config: wire.FromConfig(orrery.ClusterConfig{Zone: "Asia/Tokyo"}.WithDefaults())},
+		Config: &orrerypb.SetClusterConfig{Config: wire.FromConfig(job.ClusterConfig{Zone: "Asia/Tokyo"}.WithDefaults())},
 	}}
 	for _, cause := range []string{"awaited", "pending", "written since the read"} {
 		env, _ := newLeadingGateway()

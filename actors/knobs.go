@@ -3,8 +3,8 @@ package actors
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/instrument"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 )
 
@@ -69,7 +69,7 @@ const (
 )
 
 // Knobs lists all names that actors of this package pass to Env.Knob.
-var Knobs = append(orrery.Knobs{
+var Knobs = append(instrument.Knobs{
 	{
 		Name:      KnobIgnoreFence,
 		Component: "Executor",

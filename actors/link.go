@@ -6,9 +6,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/instrument"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -38,7 +39,7 @@ const (
 	KnobKeepRemovedWorker = "keep-removed-worker"
 )
 
-var linkKnobs = orrery.Knobs{
+var linkKnobs = instrument.Knobs{
 	{Name: KnobLinkAnyName, Component: "link", Breaks: "a remote worker speaks under the name of another member"},
 	{
 		Name:      KnobLinkAsServer,
@@ -76,7 +77,7 @@ var linkKnobs = orrery.Knobs{
 	},
 }
 
-var secretKnobs = orrery.Knobs{
+var secretKnobs = instrument.Knobs{
 	{
 		Name:      actor.KnobAllSecretsToWorker,
 		Component: "Dispatcher",
@@ -149,7 +150,7 @@ func (l Link) Inbound(msg proto.Message, knob func(string) bool) (to string, scr
 }
 
 func forbidden(msg proto.Message, format string, args ...any) error {
-	return orrery.Errorf(orrery.Forbidden, "its %s %s", proto.MessageName(msg).Name(), fmt.Sprintf(format, args...))
+	return check.Errorf(check.Forbidden, "its %s %s", proto.MessageName(msg).Name(), fmt.Sprintf(format, args...))
 }
 
 func checkHeartbeat(h *orrerypb.Heartbeat, mayBeServer bool) error {
@@ -177,19 +178,19 @@ func boundResult(reported *orrerypb.Result) *orrerypb.Result {
 	if !execution.IsPossibleCost(wire.ToCost(r.Cost)) {
 		r.Cost = nil // nothing depends on it, so the attempt need not fail
 	}
-	r.Excerpt = r.Excerpt[:min(len(r.Excerpt), orrery.MaxOutputTail)]
+	r.Excerpt = r.Excerpt[:min(len(r.Excerpt), execution.MaxOutputTail)]
 	err := job.CheckReportedResults(r.Results)
 	longest := max(len(r.Output), len(r.Handed.GetOutput()), len(r.Handed.GetStdout()))
-	if size := proto.Size(r); size > maxWorkerResult || longest > 2*orrery.MaxChainOutput {
+	if size := proto.Size(r); size > maxWorkerResult || longest > 2*execution.MaxChainOutput {
 		err = fmt.Errorf("its output or values are too long (%d bytes in all)", size)
 	}
-	if r.Reason != "" && !slices.Contains(orrery.Reasons, orrery.Reason(r.Reason)) {
+	if r.Reason != "" && !slices.Contains(execution.Reasons, execution.Reason(r.Reason)) {
 		// Clients and notifications rely on that list.
 		err = fmt.Errorf("it has the unknown reason %.64q", r.Reason)
 	}
 	if err != nil {
 		return &orrerypb.Result{
-			Reason:   string(orrery.ReasonExit),
+			Reason:   string(execution.ReasonExit),
 			ExitCode: 1,
 			Output:   fmt.Appendf(nil, "the result from the remote worker was refused: %v", err),
 		}
@@ -202,7 +203,7 @@ func boundResult(reported *orrerypb.Result) *orrerypb.Result {
 func (l Link) booking(m *orrerypb.ClientRequest) (*orrerypb.ClientRequest, error) {
 	b, id := m.GetRequest().GetBook(), m.GetRequest().GetRequestId()
 	switch {
-	case b.GetMember() != l.Worker || !orrery.IsFileKey(b.Key) || (b.OtherKey != "" && !orrery.IsFileKey(b.OtherKey)):
+	case b.GetMember() != l.Worker || !job.IsFileKey(b.Key) || (b.OtherKey != "" && !job.IsFileKey(b.OtherKey)):
 		return nil, forbidden(m, "is not the booking of one of its files")
 	case len(b.Name)+len(b.Source) > maxWorkerTexts || len(id) > maxWorkerID:
 		return nil, forbidden(m, "has too long a name, path or id")

@@ -8,8 +8,10 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -31,7 +33,7 @@ func (l Link) as(kind protoreflect.MessageType) proto.Message {
 	}
 	if r, ok := m.Interface().(*orrerypb.ClientRequest); ok {
 		r.Request = &orrerypb.Request{
-			Body: &orrerypb.Request_Book{Book: &orrerypb.BookRequest{Member: l.Worker, Key: orrery.FileKey(nil)}},
+			Body: &orrerypb.Request_Book{Book: &orrerypb.BookRequest{Member: l.Worker, Key: job.FileKey(nil)}},
 		}
 	}
 	return m.Interface()
@@ -83,7 +85,7 @@ func TestTheLinkFilterRefuses(t *testing.T) {
 	book := func(b *orrerypb.BookRequest) proto.Message {
 		return request(&orrerypb.Request{Body: &orrerypb.Request_Book{Book: b}})
 	}
-	key, long := orrery.FileKey(nil), strings.Repeat("x", maxWorkerTexts+1)
+	key, long := job.FileKey(nil), strings.Repeat("x", maxWorkerTexts+1)
 	for name, msg := range map[string]proto.Message{
 		"a server":            &orrerypb.Heartbeat{Member: "w1", Incarnation: 3, Server: true},
 		"another incarnation": &orrerypb.Heartbeat{Member: "w1", Incarnation: 4},
@@ -108,7 +110,7 @@ func TestTheLinkFilterRefuses(t *testing.T) {
 		"another key of users": book(&orrerypb.BookRequest{Member: "w1", Key: key, OtherKey: "customer-42"}),
 		"a long path":          book(&orrerypb.BookRequest{Member: "w1", Key: key, Source: long}),
 	} {
-		if _, screened, err := testLink.Inbound(msg, nil); orrery.CodeOf(err) != orrery.Forbidden || screened != nil {
+		if _, screened, err := testLink.Inbound(msg, nil); check.CodeOf(err) != check.Forbidden || screened != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -122,8 +124,8 @@ func TestABookingAndItsAnswerCrossTheLinkFilter(t *testing.T) {
 		Name:     "import",
 		Uid:      5,
 		Member:   "w1",
-		Key:      orrery.FileKey(nil),
-		OtherKey: orrery.FileKey([]byte{1}),
+		Key:      job.FileKey(nil),
+		OtherKey: job.FileKey([]byte{1}),
 		Source:   "/in/a",
 		Size:     9,
 	}
@@ -146,7 +148,7 @@ func TestABookingAndItsAnswerCrossTheLinkFilter(t *testing.T) {
 		Id:          4,
 		Incarnation: 3,
 		Response: &orrerypb.Response{
-			Answer: &orrerypb.Answer{Code: string(orrery.Unavailable), Text: "full", NoRoom: true},
+			Answer: &orrerypb.Answer{Code: string(check.Unavailable), Text: "full", NoRoom: true},
 		},
 	}
 	if got, _ := testLink.Outbound(answer); !proto.Equal(got, answer) {
@@ -159,7 +161,7 @@ func TestABookingOfARemoteWorkerKeepsOnlyItsFile(t *testing.T) {
 		RequestId: "s1/1/1", Author: &orrerypb.Author{Admin: true}, IssuedNs: 1 << 62,
 		Body: &orrerypb.Request_Book{Book: &orrerypb.BookRequest{
 			Member: "w1",
-			Key:    orrery.FileKey(nil),
+			Key:    job.FileKey(nil),
 			Source: "/in/a",
 			AtNs:   1 << 62,
 			Values: &orrerypb.Values{Plain: map[string]string{"path": "/etc", "mode": "wipe"}},
@@ -176,7 +178,7 @@ func TestABookingOfARemoteWorkerKeepsOnlyItsFile(t *testing.T) {
 	var edit jobEdit
 	edit.Definition = &store.Definition{
 		Record: &orrerypb.JobRecord{},
-		Job:    orrery.Job{Params: orrery.Params{"path": {}, "mode": {Default: new("keep")}}},
+		Job:    job.Job{Params: job.Params{"path": {}, "mode": {Default: new("keep")}}},
 	}
 	command, err := edit.book(r, newFakeEnv("s1"))
 	b := command.Book.Request
@@ -189,10 +191,10 @@ func TestABookingOfARemoteWorkerKeepsOnlyItsFile(t *testing.T) {
 func TestAResultBeyondItsBoundsFailsItsAttempt(t *testing.T) {
 	for name, r := range map[string]*orrerypb.Result{
 		"": {
-			Output:  make([]byte, orrery.MaxChainOutput),
-			Results: map[string]string{"list": strings.Repeat("x", orrery.MaxListBytes)},
+			Output:  make([]byte, execution.MaxChainOutput),
+			Results: map[string]string{"list": strings.Repeat("x", job.MaxListBytes)},
 		},
-		"output": {Output: make([]byte, 3*orrery.MaxChainOutput)},
+		"output": {Output: make([]byte, 3*execution.MaxChainOutput)},
 		"reason": {Reason: "see evil.example"},
 		"name":   {Results: map[string]string{"a=b": "c"}},
 		"sealed": {Handed: &orrerypb.Handed{Sealed: map[string][]byte{"a": make([]byte, maxWorkerResult)}}},
@@ -203,7 +205,7 @@ func TestAResultBeyondItsBoundsFailsItsAttempt(t *testing.T) {
 		if err != nil || got.Succeeded != (name == "") || (name == "" && !proto.Equal(got, r)) {
 			t.Errorf("%s: %.200s, %v", name, got, err)
 		} else if name != "" &&
-			(got.Reason != string(orrery.ReasonExit) || got.ExitCode != 1 ||
+			(got.Reason != string(execution.ReasonExit) || got.ExitCode != 1 ||
 				!strings.Contains(string(got.Output), "was refused: ")) {
 			t.Errorf("%s: it fails as %.200s", name, got)
 		}
@@ -226,7 +228,7 @@ func TestTheLinkFilterDropsAnImpossibleCost(t *testing.T) {
 }
 
 func TestTheLinkFilterKeepsEveryKnownReason(t *testing.T) {
-	for _, reason := range orrery.Reasons {
+	for _, reason := range execution.Reasons {
 		if r := (&orrerypb.Result{Reason: string(reason)}); !proto.Equal(boundResult(r), r) {
 			t.Errorf("%s becomes %v", reason, boundResult(r))
 		}

@@ -3,8 +3,8 @@ package actors
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -153,7 +153,7 @@ type DueRead struct {
 	NextDue   time.Time // next due time of the remaining jobs; zero: none
 	NextTimer time.Time
 	Paused    bool
-	Config    orrery.ClusterConfig
+	Config    job.ClusterConfig
 
 	OtherZones bool   // some next due times were computed with zone data other than this server's
 	ZoneSet    uint64 // index of the entry that set the cluster's zone, or has since asked to recompute all next due times
@@ -179,14 +179,14 @@ type BurstRead = actor.BurstRead
 type ReadNextDues struct {
 	ReplyTo string
 	Ref     uint64
-	After   orrery.UID
+	After   job.UID
 	Limit   int
 }
 
 type NextDuesRead struct {
 	Ref  uint64
 	Jobs []store.NextDue
-	Last orrery.UID // the highest one examined; 0: there are no more
+	Last job.UID // the highest one examined; 0: there are no more
 }
 
 // ReadReady requests a page of the executions that wait for members, in the order in which they are served. The answer

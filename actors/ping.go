@@ -1,7 +1,7 @@
 package actors
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -9,7 +9,7 @@ import (
 // Scheduler, and wins if its machine's clock is ahead. The command therefore decides that due time itself.
 func (e jobEdit) ping(request *orrerypb.PingRequest) (*orrerypb.Command_Ping, error) {
 	if e.Definition == nil { // not proposed, or anyone could fill the log by guessing UUIDs
-		return nil, orrery.Errorf(orrery.NotFound, "no job has this name or uuid")
+		return nil, check.Errorf(check.NotFound, "no job has this name or uuid")
 	}
 	command := &orrerypb.Ping{Request: request, Base: e.Base(), Date: int32(e.Job.DateAt(e.Config, e.at))}
 	if schedule, head := e.timeline(); schedule != nil && e.Job.Elsewhere() && !request.GetLog() {

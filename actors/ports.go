@@ -3,7 +3,7 @@ package actors
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -44,16 +44,16 @@ type Supervisor interface {
 	Start(StartProcess)
 	// End sends TERM, and KILL after the process's grace. The first reason counts. An ended
 	// process keeps its result.
-	End(fence orrery.Fence, reason orrery.Reason)
+	End(fence execution.Fence, reason execution.Reason)
 	// SetLease sets the time, by the boot-time clock, by which all leased processes must have
 	// ended. TERM is sent earlier, by each process's grace; from then on, no leased process
 	// begins. The latest call counts, whether its time is earlier or later, and holds without
 	// an agent too. Before the first one, and after a power loss, there is no lease.
 	SetLease(until time.Duration)
 	// SetLeased changes whether the lease ends a process.
-	SetLeased(fence orrery.Fence, leased bool)
+	SetLeased(fence execution.Fence, leased bool)
 	// Forget drops the record of an ended process. It ignores a running one.
-	Forget(fence orrery.Fence)
+	Forget(fence execution.Fence)
 }
 
 // StartProcess describes a process to run.
@@ -71,16 +71,16 @@ type StartProcess struct {
 // If the machine is why an attempt has not begun and never will, the reason is refused, Result.Started is zero, and
 // Result.Output is the cause, such as "too many open files". Such an attempt is placed again. A job's own mistake, such
 // as a missing program, is start_failed.
-type ProcessStarted struct{ Fence orrery.Fence }
+type ProcessStarted struct{ Fence execution.Fence }
 
 type ProcessEnded struct {
-	Fence  orrery.Fence
-	Result orrery.Result
+	Fence  execution.Fence
+	Result execution.Result
 }
 
 // ProcessFound is a process that the Supervisor held when the agent booted. All are passed to
 // the Executor's constructor.
 type ProcessFound struct {
 	Run   *orrerypb.RunAttempt
-	Ended *orrery.Result // nil: it runs
+	Ended *execution.Result // nil: it runs
 }

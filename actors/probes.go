@@ -1,8 +1,8 @@
 package actors
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/instrument"
 )
 
 // Probe is emitted when a rare event happens.
@@ -138,7 +138,7 @@ const (
 )
 
 // Probes lists all probes that actors of this package emit.
-var Probes = orrery.Probes{
+var Probes = instrument.Probes{
 	{Name: string(ProbeDecisionRefused), Component: "Scheduler", Marks: "a decision was refused and is made again"},
 	{
 		Name:      string(ProbeDecisionUnknown),

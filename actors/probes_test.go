@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/instrument"
 )
 
 // components are what a probe or a knob of this package sits in.
@@ -51,7 +51,7 @@ func TestProbesSayWhatTheyMark(t *testing.T) {
 }
 
 func TestKnobsSayWhatTheyBreak(t *testing.T) {
-	seen := orrery.Knobs{}
+	seen := instrument.Knobs{}
 	for _, k := range Knobs {
 		checkListed(t, k.Name, k.Component, k.Breaks)
 		if seen.Has(k.Name) {

@@ -6,8 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -40,7 +42,7 @@ func (s *Scheduler) catalogChanged(catalog *store.Catalog) {
 // timeline is [store.Catalog.Timeline] for a job that was read. state is nil if there is no catalog.
 func (s *Scheduler) timeline(
 	def *store.Definition, head time.Time, state *orrerypb.JobState,
-) (*orrery.Schedule, time.Time) {
+) (*schedule.Schedule, time.Time) {
 	if state == nil || s.env.Knob(KnobIgnoreCalendarEdit) {
 		return def.Schedule.Reaching(head), head
 	}
@@ -81,7 +83,7 @@ func (s *Scheduler) moveCommand(moves []*orrerypb.MovedDue, page *store.Walk) *o
 }
 
 // jobPauses returns the pauses of jobs that were in force at some time since the earliest of the due times.
-func (s *Scheduler) jobPauses(jobs []store.DueJob, now time.Time) orrery.Pauses {
+func (s *Scheduler) jobPauses(jobs []store.DueJob, now time.Time) pause.Pauses {
 	if s.catalog == nil || len(jobs) == 0 || s.env.Knob(KnobFireInPause) {
 		return nil
 	}
@@ -92,13 +94,13 @@ func (s *Scheduler) jobPauses(jobs []store.DueJob, now time.Time) orrery.Pauses 
 
 // allPausedFor returns how much longer a pause of all jobs lasts, or 0. As in the pause of the whole
 // scheduler, no job is examined meanwhile, except at first: earlier due times may still fire late.
-func (s *Scheduler) allPausedFor(config orrery.ClusterConfig) time.Duration {
+func (s *Scheduler) allPausedFor(config job.ClusterConfig) time.Duration {
 	if s.catalog == nil || s.env.Knob(KnobFireInPause) {
 		return 0
 	}
 	now := s.now()
 	since := now.Add(-config.MisfireAfter)
-	all := slices.DeleteFunc(s.catalog.JobPauses(since, now), func(p *orrery.PausePlan) bool {
+	all := slices.DeleteFunc(s.catalog.JobPauses(since, now), func(p *pause.Plan) bool {
 		return !p.CoversAllJobs()
 	})
 	if window, ok := all.At(since); ok {
@@ -110,7 +112,7 @@ func (s *Scheduler) allPausedFor(config orrery.ClusterConfig) time.Duration {
 // heldBy makes an item hold its job for the pause in force that ends last. A later window is not
 // included: the job must be released when its window changes, and only the pause that holds the job
 // does that.
-func heldBy(pauses orrery.Pauses, now time.Time, item *orrerypb.MovedDue) *orrerypb.MovedDue {
+func heldBy(pauses pause.Pauses, now time.Time, item *orrerypb.MovedDue) *orrerypb.MovedDue {
 	for _, pause := range pauses {
 		if window, ok := pause.Window(now); ok && window.Contains(now) && endOf(window) > item.PausedUntilNs {
 			item.PausedBy, item.PausedUntilNs = window.Pause, endOf(window)
@@ -120,7 +122,7 @@ func heldBy(pauses orrery.Pauses, now time.Time, item *orrerypb.MovedDue) *orrer
 }
 
 // endOf returns the end of a window as the state stores it.
-func endOf(window orrery.PauseWindow) int64 {
+func endOf(window pause.Window) int64 {
 	if window.Until.IsZero() {
 		return math.MaxInt64
 	}
@@ -129,11 +131,11 @@ func endOf(window orrery.PauseWindow) int64 {
 
 // decideIn is [pause.DecideUnfired], with its knobs.
 func (s *Scheduler) decideIn(
-	job *orrerypb.JobState, pauses orrery.Pauses, schedule *orrery.Schedule, policy orrery.MisfirePolicy,
+	job *orrerypb.JobState, pauses pause.Pauses, sched *schedule.Schedule, policy schedule.MisfirePolicy,
 	head, now time.Time,
-) (orrery.Decision, orrery.PauseWindow) {
+) (schedule.Decision, pause.Window) {
 	passedFired := false
-	decision, held := pause.DecideUnfired(pauses, schedule, policy, head, now, func(due time.Time) bool {
+	decision, held := pause.DecideUnfired(pauses, sched, policy, head, now, func(due time.Time) bool {
 		hasFired := store.HasFired(job, wire.Nanos(due))
 		passedFired = passedFired || hasFired
 		return hasFired
@@ -145,10 +147,10 @@ func (s *Scheduler) decideIn(
 		s.env.Emit(ProbeOwedAfterPause)
 		switch {
 		case s.env.Knob(KnobPauseRunsAll):
-			policy.Policy = orrery.MisfireAll
-			decision = orrery.Decide(schedule, policy, head, now)
+			policy.Policy = schedule.MisfireAll
+			decision = schedule.Decide(sched, policy, head, now)
 		case s.env.Knob(KnobForgetOwedAfterPause):
-			decision = orrery.Settle(schedule, head, window.Until.Add(-1), orrery.ReasonPaused)
+			decision = schedule.Settle(sched, head, window.Until.Add(-1), execution.ReasonPaused)
 			decision.Skipped.Pause = window.Pause
 		}
 	}

@@ -9,8 +9,11 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -109,10 +112,10 @@ func (w *weekHarness) want(lines ...string) {
 	var got []string
 	day := func(ns int64) string { return wire.Time(ns).Format("2 15:04") }
 	for _, e := range w.effects[w.seen:] {
-		switch cause := orrery.CauseKind(e.Cause); {
-		case e.Kind == store.EventExecutionCreated && cause == orrery.CauseScheduled:
+		switch cause := execution.CauseKind(e.Cause); {
+		case e.Kind == store.EventExecutionCreated && cause == execution.CauseScheduled:
 			got = append(got, e.Job+" "+day(e.DueNs))
-		case e.Kind == store.EventExecutionCreated && cause == orrery.CauseCatchUp:
+		case e.Kind == store.EventExecutionCreated && cause == execution.CauseCatchUp:
 			got = append(got, e.Job+" "+day(e.DueNs)+" at "+day(e.AtNs))
 		case e.Kind == store.EventSkipped:
 			got = append(got,
@@ -143,19 +146,19 @@ func named(write *orrerypb.WriteNamed) *orrerypb.Request {
 
 // putHolidays writes the calendar "holidays" with days of March.
 func putHolidays(days ...int) *orrerypb.Request {
-	c := orrery.Calendar{Name: "holidays"}
+	c := schedule.Calendar{Name: "holidays"}
 	for _, day := range days {
 		c.Dates = append(c.Dates, fmt.Sprintf("2026-03-%02d", day))
 	}
 	return named(&orrerypb.WriteNamed{Named: wire.FromCalendar(c)})
 }
 
-func putPause(p orrery.Pause) *orrerypb.Request {
+func putPause(p pause.Pause) *orrerypb.Request {
 	return named(&orrerypb.WriteNamed{Named: wire.FromPause(p)})
 }
 
-func resumePause(name string, missed orrery.Missed) *orrerypb.Request {
-	return named(&orrerypb.WriteNamed{Named: wire.FromPause(orrery.Pause{Name: name, Missed: missed}), Resume: true})
+func resumePause(name string, missed pause.Missed) *orrerypb.Request {
+	return named(&orrerypb.WriteNamed{Named: wire.FromPause(pause.Pause{Name: name, Missed: missed}), Resume: true})
 }
 
 func deleteNamed(kind, name string) *orrerypb.Request {
@@ -163,12 +166,12 @@ func deleteNamed(kind, name string) *orrerypb.Request {
 }
 
 // workdays returns a job that is not due on holidays, and catches up all due times of a month.
-func workdays(name, schedule string) *orrerypb.Job {
-	job := shell(name, schedule)
+func workdays(name, text string) *orrerypb.Job {
+	job := shell(name, text)
 	job.Days = &orrerypb.Days{Except: []string{"holidays"}}
-	job.Misfire = uint32(orrery.MisfireAll)
+	job.Misfire = uint32(schedule.MisfireAll)
 	job.MisfireWindowNs = int64(30 * 24 * time.Hour)
-	job.MisfireMax = orrery.MaxFires
+	job.MisfireMax = schedule.MaxFires
 	return job
 }
 
@@ -302,43 +305,43 @@ func TestAWriteDoesNotWaitForTheWalk(t *testing.T) {
 
 func TestACalendarMustExistWhileItIsUsed(t *testing.T) {
 	w := newWeekHarness(t)
-	days := orrery.Days{Except: []string{"holidays"}}
+	days := schedule.Days{Except: []string{"holidays"}}
 	list := writeJobs("fine")
 	list.GetWriteJobs().Puts[1].Job = workdays("a", "@daily")
-	refused := func(request *orrerypb.Request, code orrery.Code, text string) {
+	refused := func(request *orrerypb.Request, code check.Code, text string) {
 		t.Helper()
 		if a := w.try(request); a.Code != string(code) || !strings.Contains(a.Text, text) {
 			t.Errorf("%v: %v, want %s with %q", request, a, code, text)
 		}
 	}
-	refused(putJob(workdays("a", "@daily")), orrery.Invalid, `no calendar "holidays"`)
-	refused(list, orrery.Invalid, `job a: days: no calendar "holidays"`)
+	refused(putJob(workdays("a", "@daily")), check.Invalid, `no calendar "holidays"`)
+	refused(list, check.Invalid, `job a: days: no calendar "holidays"`)
 	refused(
-		putPause(orrery.Pause{Name: "p", Schedule: "@daily", For: time.Hour, Days: days}),
-		orrery.Invalid,
+		putPause(pause.Pause{Name: "p", Schedule: "@daily", For: time.Hour, Days: days}),
+		check.Invalid,
 		`no calendar "holidays"`,
 	)
-	refused(putHolidays(32), orrery.Invalid, "2026-03-32")
-	refused(deleteNamed("holiday", "holidays"), orrery.Invalid, "expected calendar, pause, resource or scope")
-	refused(resumePause("p", 9), orrery.Invalid, "skip, once, all")
+	refused(putHolidays(32), check.Invalid, "2026-03-32")
+	refused(deleteNamed("holiday", "holidays"), check.Invalid, "expected calendar, pause, resource or scope")
+	refused(resumePause("p", 9), check.Invalid, "skip, once, all")
 	if def, _ := w.state.InForce("fine"); def != nil {
 		t.Error("a part of the list was written")
 	}
-	w.do(putHolidays(), list, putPause(orrery.Pause{Name: "p", Schedule: "@daily", For: time.Hour, Days: days}))
-	refused(deleteNamed(wire.KindCalendar, "holidays"), orrery.Conflict, "used by a, pause p")
+	w.do(putHolidays(), list, putPause(pause.Pause{Name: "p", Schedule: "@daily", For: time.Hour, Days: days}))
+	refused(deleteNamed(wire.KindCalendar, "holidays"), check.Conflict, "used by a, pause p")
 	w.do(putJob(shell("a", "@daily")), deleteNamed(wire.KindPause, "p"), deleteNamed(wire.KindCalendar, "holidays"))
 }
 
 // afternoon is a pause of the job a on the first day.
-func afternoon(missed orrery.Missed) orrery.Pause {
-	return orrery.Pause{Name: "p", From: march("2 13:30"), Until: march("2 16:30"), Jobs: []string{"a"}, Missed: missed}
+func afternoon(missed pause.Missed) pause.Pause {
+	return pause.Pause{Name: "p", From: march("2 13:30"), Until: march("2 16:30"), Jobs: []string{"a"}, Missed: missed}
 }
 
 func TestDueTimesOfAPauseFollowMissed(t *testing.T) {
-	for missed, want := range map[orrery.Missed][]string{
-		orrery.MissedDefault: {"a 2 14:00..2 15:00 paused p", "a 2 16:00 at 2 16:30"},
-		orrery.MissedSkip:    {"a 2 14:00..2 16:00 paused p"},
-		orrery.MissedAll:     {"a 2 14:00 at 2 16:30", "a 2 15:00 at 2 16:30", "a 2 16:00 at 2 16:30"},
+	for missed, want := range map[pause.Missed][]string{
+		pause.MissedDefault: {"a 2 14:00..2 15:00 paused p", "a 2 16:00 at 2 16:30"},
+		pause.MissedSkip:    {"a 2 14:00..2 16:00 paused p"},
+		pause.MissedAll:     {"a 2 14:00 at 2 16:30", "a 2 15:00 at 2 16:30", "a 2 16:00 at 2 16:30"},
 	} {
 		for _, jobs := range [][]string{{"a"}, nil} {
 			t.Run(fmt.Sprint(missed, jobs), func(t *testing.T) {
@@ -359,7 +362,7 @@ func TestDueTimesOfAPauseFollowMissed(t *testing.T) {
 
 func TestAPauseAppliesWithoutALeader(t *testing.T) {
 	w := newWeekHarness(t)
-	w.do(putJob(shell("a", "0 15 * * *")), putJob(shell("b", "0 15 * * *")), putPause(afternoon(orrery.MissedSkip)))
+	w.do(putJob(shell("a", "0 15 * * *")), putJob(shell("b", "0 15 * * *")), putPause(afternoon(pause.MissedSkip)))
 	w.log.lose()
 	w.until("2 20:00")
 	w.log.lead()
@@ -371,16 +374,16 @@ func TestAPauseAppliesWithoutALeader(t *testing.T) {
 // changes nothing about its next window.
 func TestResumingChoosesWhatRuns(t *testing.T) {
 	w := newWeekHarness(t)
-	p := orrery.Pause{
+	p := pause.Pause{
 		Name:     "p",
 		Schedule: "30 13 * * *",
 		For:      3 * time.Hour,
 		Jobs:     []string{"a*"},
-		Missed:   orrery.MissedAll,
+		Missed:   pause.MissedAll,
 	}
 	w.do(putJob(shell("a", "0 14-16 * * *")), putPause(p))
 	w.until("2 15:30")
-	w.do(resumePause("p", orrery.MissedSkip))
+	w.do(resumePause("p", pause.MissedSkip))
 	w.want("a 2 14:00..2 15:00 paused p")
 	p.Description = "edited"
 	w.do(putPause(p))
@@ -389,13 +392,13 @@ func TestResumingChoosesWhatRuns(t *testing.T) {
 }
 
 func TestAChangeOfAPauseReleasesItsJobs(t *testing.T) {
-	shorter := afternoon(orrery.MissedSkip)
+	shorter := afternoon(pause.MissedSkip)
 	shorter.Until = march("2 14:45")
-	daily := orrery.Pause{
+	daily := pause.Pause{
 		Name:     "p",
 		Schedule: "30 13 * * *",
 		For:      3 * time.Hour,
-		Days:     orrery.Days{Except: []string{"holidays"}},
+		Days:     schedule.Days{Except: []string{"holidays"}},
 		Jobs:     []string{"a"},
 	}
 	zone := &orrerypb.Request{
@@ -404,12 +407,12 @@ func TestAChangeOfAPauseReleasesItsJobs(t *testing.T) {
 		},
 	}
 	for name, test := range map[string]struct {
-		pause  orrery.Pause
+		pause  pause.Pause
 		change *orrerypb.Request
 		want   string
 	}{
-		"shortened":    {afternoon(orrery.MissedSkip), putPause(shorter), "a 2 14:00..2 14:00 paused p"},
-		"deleted":      {afternoon(orrery.MissedSkip), deleteNamed(wire.KindPause, "p"), "a 2 14:00 at 2 14:30"},
+		"shortened":    {afternoon(pause.MissedSkip), putPause(shorter), "a 2 14:00..2 14:00 paused p"},
+		"deleted":      {afternoon(pause.MissedSkip), deleteNamed(wire.KindPause, "p"), "a 2 14:00 at 2 14:30"},
 		"its calendar": {daily, putHolidays(2), "a 2 14:00 at 2 14:30"},
 		"its zone":     {daily, zone, "a 2 14:00 at 2 14:30"},
 	} {
@@ -427,11 +430,11 @@ func TestAChangeOfAPauseReleasesItsJobs(t *testing.T) {
 
 func TestEndingAPauseBetweenTwoWindowsReleasesItsJobs(t *testing.T) {
 	w := newWeekHarness(t)
-	second := orrery.Pause{Name: "second", Schedule: "0,20 14 * * *", For: 5 * time.Minute, Jobs: []string{"a"}}
-	first := orrery.Pause{Name: "first", Until: march("2 14:20"), Jobs: []string{"a"}}
+	second := pause.Pause{Name: "second", Schedule: "0,20 14 * * *", For: 5 * time.Minute, Jobs: []string{"a"}}
+	first := pause.Pause{Name: "first", Until: march("2 14:20"), Jobs: []string{"a"}}
 	w.do(putJob(shell("a", "0 14 * * *")), putPause(first), putPause(second))
 	w.until("2 14:10")
-	w.do(resumePause("first", orrery.MissedDefault))
+	w.do(resumePause("first", pause.MissedDefault))
 	w.want("a 2 14:00 at 2 14:10")
 }
 
@@ -451,7 +454,7 @@ func TestEditingAPausedJob(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWeekHarness(t)
-			w.do(putJob(shell("a", "0 14,15 * * *")), putPause(afternoon(orrery.MissedAll)))
+			w.do(putJob(shell("a", "0 14,15 * * *")), putPause(afternoon(pause.MissedAll)))
 			w.until("2 15:30")
 			w.do(test.edit)
 			w.until("2 17:00")
@@ -476,7 +479,7 @@ func TestNewDaysKeepTheHeldDueTimesAfterTheLastClosedDay(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w, daily := newWeekHarness(t), workdays("a", "0 14 * * *")
 			daily.Days = nil
-			w.do(putJob(daily), putPause(orrery.Pause{Name: "p", Until: march("4 16:30"), Jobs: []string{"a"}}))
+			w.do(putJob(daily), putPause(pause.Pause{Name: "p", Until: march("4 16:30"), Jobs: []string{"a"}}))
 			if test.before != nil {
 				w.do(test.before)
 			}
@@ -493,7 +496,7 @@ func TestNewDaysKeepTheHeldDueTimesAfterTheLastClosedDay(t *testing.T) {
 
 func TestEndedPausesAreKeptForAWeek(t *testing.T) {
 	w := newWeekHarness(t)
-	w.do(putPause(afternoon(orrery.MissedSkip)), putPause(orrery.Pause{
+	w.do(putPause(afternoon(pause.MissedSkip)), putPause(pause.Pause{
 		Name:     "monthly",
 		Schedule: "@monthly",
 		For:      time.Hour,
@@ -530,12 +533,12 @@ func editRun(draw func(int) int, n int, knobs ...string) error {
 			}
 		case 2:
 			from := c.now().Add(time.Duration(c.draw(5)) * time.Hour)
-			c.ask("m1", putPause(orrery.Pause{
+			c.ask("m1", putPause(pause.Pause{
 				Name:   "p",
 				From:   from,
 				Until:  from.Add(9 * time.Hour),
 				Jobs:   jobs[:c.draw(3)],
-				Missed: orrery.MissedAll,
+				Missed: pause.MissedAll,
 			}))
 		case 3:
 			c.ask("m1", []*orrerypb.Request{resumePause("p", 0), deleteNamed(wire.KindPause, "p")}[c.draw(2)])
@@ -598,7 +601,7 @@ func TestBrokenRulesOfCalendarsAndPausesAreNoticed(t *testing.T) {
 	for knob, want := range map[string]string{KnobFireInPause: "a 2 14:00", KnobPauseRunsAll: "a 2 14:00 at 2 16:30"} {
 		t.Run(knob, func(t *testing.T) {
 			w := newWeekHarness(t, knob)
-			w.do(putJob(shell("a", "0 14 * * *")), putPause(afternoon(orrery.MissedSkip)))
+			w.do(putJob(shell("a", "0 14 * * *")), putPause(afternoon(pause.MissedSkip)))
 			w.until("2 17:00")
 			w.want(want)
 		})

@@ -3,8 +3,9 @@ package actors
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -49,7 +50,7 @@ func (s *Scheduler) nextFireAt() actor.Uptime {
 // inTurn cuts a decision after its first due time if the Scheduler is busy, and a call is late by several. A Fire has
 // members only for the first. The others would wait for an Assign, and all calls behind them too: a cluster that has
 // fallen behind would then slow down further. Missed due times, and those that cannot overlap, are decided together.
-func (s *Scheduler) inTurn(job *orrery.Job, d orrery.Decision) orrery.Decision {
+func (s *Scheduler) inTurn(job *job.Job, d schedule.Decision) schedule.Decision {
 	if s.dues.perSecond < busyDues || len(d.Fires) < 2 || d.Fires[0].CatchUp || !d.Skipped.To.IsZero() {
 		return d
 	}

@@ -4,7 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -37,15 +39,15 @@ func TestABusySchedulerFiresLateCallsInTurn(t *testing.T) {
 	for name, c := range map[string]struct {
 		perSecond uint64
 		late      time.Duration
-		change    func(*orrery.Job)
+		change    func(*job.Job)
 		fires     int
 	}{
-		"a call":          {2000, late, func(*orrery.Job) {}, 1},
-		"not busy":        {500, late, func(*orrery.Job) {}, 3},
-		"a command":       {2000, late, func(j *orrery.Job) { j.Executor = orrery.ExecutorShell }, 3},
-		"an urgent call":  {2000, late, func(j *orrery.Job) { j.Priority = 1 }, 3},
-		"without overlap": {2000, late, func(j *orrery.Job) { j.Overlap = orrery.OverlapSkip }, 3},
-		"after a misfire": {2000, time.Minute, func(j *orrery.Job) { j.Misfire = orrery.MisfireSkip }, 10},
+		"a call":          {2000, late, func(*job.Job) {}, 1},
+		"not busy":        {500, late, func(*job.Job) {}, 3},
+		"a command":       {2000, late, func(j *job.Job) { j.Executor = option.ExecutorShell }, 3},
+		"an urgent call":  {2000, late, func(j *job.Job) { j.Priority = 1 }, 3},
+		"without overlap": {2000, late, func(j *job.Job) { j.Overlap = job.OverlapSkip }, 3},
+		"after a misfire": {2000, time.Minute, func(j *job.Job) { j.Misfire = schedule.MisfireSkip }, 10},
 	} {
 		env := newTestScheduler()
 		for range 20 {
@@ -58,7 +60,7 @@ func TestABusySchedulerFiresLateCallsInTurn(t *testing.T) {
 			env.Pass(time.Second / 10)
 		}
 		job := dueJob(1, "@every 1s", env.Wall.Add(-c.late))
-		job.Job.Executor = orrery.ExecutorHTTP
+		job.Job.Executor = option.ExecutorHTTP
 		c.change(&job.Job)
 		env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{job}})
 		d := fires(env)[0].Items[0].Item.Decision

@@ -7,9 +7,13 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -29,7 +33,7 @@ func gained(env *actortest.Env, term uint64, lastAt time.Time) LeadershipGained 
 		Wall:   env.Wall,
 		Boot:   env.Uptime,
 		LastAt: lastAt,
-		Config: orrery.ClusterConfig{}.WithDefaults(),
+		Config: job.ClusterConfig{}.WithDefaults(),
 	}
 }
 
@@ -53,7 +57,7 @@ func dueJob(uid uint64, schedule string, head time.Time) store.DueJob {
 	record := &orrerypb.JobRecord{
 		Uid: uid, Version: 1, Job: shell(fmt.Sprint("job", uid), schedule), CreatedNs: head.Add(-time.Hour).UnixNano(),
 	}
-	return store.DueJob{Head: head, Record: record, Definition: store.Define(record, orrery.ClusterConfig{})}
+	return store.DueJob{Head: head, Record: record, Definition: store.Define(record, job.ClusterConfig{})}
 }
 
 // fires are the batches that went to the Dispatcher.
@@ -238,7 +242,7 @@ func TestPauseStopsScheduledFiresOnly(t *testing.T) {
 			t.Errorf("proposed %v", p)
 		}
 	}
-	if reasons[8] != string(orrery.ReasonStartDeadline) || reasons[9] != string(orrery.ReasonDeadline) {
+	if reasons[8] != string(execution.ReasonStartDeadline) || reasons[9] != string(execution.ReasonDeadline) {
 		t.Fatalf("cancels %v", reasons)
 	}
 }
@@ -412,7 +416,7 @@ func TestAnEntryHoldsAtMost512Decisions(t *testing.T) {
 			var jobs []store.DueJob
 			for uid := range test.jobs {
 				job := dueJob(uint64(uid+1), "@every 1s", env.Wall.Add(-test.late))
-				job.Job.Misfire = orrery.MisfireAll
+				job.Job.Misfire = schedule.MisfireAll
 				jobs = append(jobs, job)
 			}
 			env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: jobs})
@@ -425,21 +429,21 @@ func TestAnEntryHoldsAtMost512Decisions(t *testing.T) {
 
 func TestMayStart(t *testing.T) {
 	for name, test := range map[string]struct {
-		overlap  orrery.Overlap
+		overlap  job.Overlap
 		parallel int
 		open     int
 		want     bool
 	}{
-		"nothing is open":       {orrery.OverlapSkip, 0, 0, true},
-		"skip":                  {orrery.OverlapSkip, 0, 1, false},
-		"queue":                 {orrery.OverlapQueue, 0, 1, false},
-		"replace":               {orrery.OverlapReplace, 0, 1, false},
-		"allow":                 {orrery.OverlapAllow, 0, 9, true},
-		"allow, up to a number": {orrery.OverlapAllow, 2, 1, true},
-		"allow, and no more":    {orrery.OverlapAllow, 2, 2, false},
+		"nothing is open":       {job.OverlapSkip, 0, 0, true},
+		"skip":                  {job.OverlapSkip, 0, 1, false},
+		"queue":                 {job.OverlapQueue, 0, 1, false},
+		"replace":               {job.OverlapReplace, 0, 1, false},
+		"allow":                 {job.OverlapAllow, 0, 9, true},
+		"allow, up to a number": {job.OverlapAllow, 2, 1, true},
+		"allow, and no more":    {job.OverlapAllow, 2, 2, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := actor.MayStart(&orrery.Job{Overlap: test.overlap, MaxParallel: test.parallel}, test.open)
+			got := actor.MayStart(&job.Job{Overlap: test.overlap, MaxParallel: test.parallel}, test.open)
 			if got != test.want {
 				t.Fatal(got)
 			}
@@ -450,10 +454,10 @@ func TestMayStart(t *testing.T) {
 // Members are chosen only for a fire that the overlap policy lets start.
 func TestMembersAreChosenOnlyForFiresThatMayStart(t *testing.T) {
 	missed := dueJob(1, "@every 1h", actortest.Epoch.Add(-25*time.Hour)) // out of the window but for the latest
-	missed.Job.Misfire = orrery.MisfireSkip
+	missed.Job.Misfire = schedule.MisfireSkip
 	busy := dueJob(2, "@every 10s", actortest.Epoch)
 	busy.Open = 1
-	busy.Job.Overlap = orrery.OverlapSkip
+	busy.Job.Overlap = job.OverlapSkip
 	env := newTestScheduler()
 	env.Sleep(time.Minute) // so that all that is due of the first is missed
 	env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{missed, busy}})
@@ -466,9 +470,9 @@ func TestMembersAreChosenOnlyForFiresThatMayStart(t *testing.T) {
 
 func TestDecisionRecordIsWhole(t *testing.T) {
 	at := func(s int) time.Time { return actortest.Epoch.Add(time.Duration(s) * time.Second) }
-	got := decisionOrNil(orrery.Decision{
-		Due: at(0), Skipped: orrery.Span{From: at(0), To: at(1), Reason: orrery.ReasonMisfire},
-		Fires: []orrery.FireTime{{Due: at(2), CatchUp: true}, {Due: at(3)}}, Next: at(4),
+	got := decisionOrNil(schedule.Decision{
+		Due: at(0), Skipped: schedule.Span{From: at(0), To: at(1), Reason: execution.ReasonMisfire},
+		Fires: []schedule.FireTime{{Due: at(2), CatchUp: true}, {Due: at(3)}}, Next: at(4),
 	}, nil)
 	ns := func(s int) int64 { return wire.Nanos(at(s)) }
 	if got.GetDueNs() != ns(0) || got.GetSkippedFromNs() != ns(0) ||
@@ -477,7 +481,7 @@ func TestDecisionRecordIsWhole(t *testing.T) {
 		got.GetFires()[1].GetCatchUp() || got.GetNextNs() != ns(4) {
 		t.Fatal(got)
 	}
-	if decisionOrNil(orrery.Decision{Next: at(4)}, nil) != nil {
+	if decisionOrNil(schedule.Decision{Next: at(4)}, nil) != nil {
 		t.Fatal("a decision about nothing")
 	}
 }
@@ -491,7 +495,7 @@ func TestNextDueTimesFollowTheZoneData(t *testing.T) {
 		due.Record.Job.Timezone = "America/Vancouver"
 		due.Record.UpdatedNs = nine.AddDate(0, -1, 0).UnixNano()
 		return store.NextDue{
-			Definition: store.Define(due.Record, orrery.ClusterConfig{}),
+			Definition: store.Define(due.Record, job.ClusterConfig{}),
 			Head:       next,
 			Last:       nine.AddDate(0, 0, -1).Add(next.Sub(nine)),
 		}
@@ -513,7 +517,7 @@ func TestNextDueTimesFollowTheZoneData(t *testing.T) {
 	move := asked[Propose](t, env)
 	moved := move.Command.GetMoveDue()
 	if len(moved.GetJobs()) != 1 || moved.GetJobs()[0].GetUid() != 3 ||
-		moved.GetJobs()[0].GetNextNs() != nine.UnixNano() || moved.GetZones() != orrery.ZoneRelease() {
+		moved.GetJobs()[0].GetNextNs() != nine.UnixNano() || moved.GetZones() != schedule.ZoneRelease() {
 		t.Fatalf("it moves %v", moved)
 	}
 
@@ -553,7 +557,7 @@ func TestDueTimesFollowWhateverHappensMeanwhile(t *testing.T) {
 			return answers[0]
 		}
 		nine := func() time.Time {
-			schedule, err := orrery.ParseSchedule(orrery.ScheduleSpec{Text: "0 9 * * *", Zone: zone})
+			schedule, err := schedule.Parse(schedule.Spec{Text: "0 9 * * *", Zone: zone})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -614,7 +618,7 @@ func TestDueTimesFollowWhateverHappensMeanwhile(t *testing.T) {
 			}
 			env.Pass(refusedPause)
 		}
-		if !state.FollowsZones(orrery.ZoneRelease()) {
+		if !state.FollowsZones(schedule.ZoneRelease()) {
 			t.Fatal("it came to rest before all follow")
 		}
 		jobs, _ := state.NextDues(0, 2*maxMoved)
@@ -630,7 +634,7 @@ func TestAWalkThatHitsABugDoesNotSpin(t *testing.T) {
 	env := newTestScheduler()
 	env.Give(CatalogChanged{Catalog: store.NewCatalog(&orrerypb.Catalog{Revision: 1})})
 	env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Walk: &store.Walk{Ref: "calendar/holidays"}})
-	env.Give(Proposed{Ref: asked[Propose](t, env).Ref, Answer: &orrerypb.Answer{Code: string(orrery.Internal)}})
+	env.Give(Proposed{Ref: asked[Propose](t, env).Ref, Answer: &orrerypb.Answer{Code: string(check.Internal)}})
 	if len(env.Taken()) != 0 {
 		t.Fatal("it reads again at once")
 	}
@@ -644,7 +648,7 @@ func TestAnUnreadablePauseIsReportedOnce(t *testing.T) {
 		env.Give(CatalogChanged{Catalog: store.NewCatalog(&orrerypb.Catalog{Revision: revision,
 			Records: []*orrerypb.NamedRecord{
 				{
-					Named: wire.FromPause(orrery.Pause{
+					Named: wire.FromPause(pause.Pause{
 						Name:     "p",
 						Schedule: "@daily",
 						For:      time.Hour,

@@ -3,7 +3,7 @@ package actors
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/pause"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -20,7 +20,7 @@ import (
 // maxMoved is how many jobs one message covers: some milliseconds.
 const maxMoved = 256
 
-func (s *Scheduler) readNext(after orrery.UID) {
+func (s *Scheduler) readNext(after job.UID) {
 	s.enter(schedulerFollowing)
 	s.env.Send(Address{Actor: StoreName}, ReadNextDues{
 		ReplyTo: SchedulerName,
@@ -51,7 +51,7 @@ func (s *Scheduler) follow(m NextDuesRead) {
 	}
 	move := &orrerypb.MoveDue{Jobs: moved, ZoneSet: s.zoneSet}
 	if m.Last == 0 {
-		move.Zones = orrery.ZoneRelease()
+		move.Zones = schedule.ZoneRelease()
 	}
 	s.proposeStep(&orrerypb.Command{
 		Revision: s.catalog.Revision(),
@@ -140,9 +140,9 @@ func (s *Scheduler) firstUnfired(job store.NextDue, now time.Time) time.Time {
 // decideUnfired is [Scheduler.decideIn], but spends no catch-up on the due times that have run while the time was ahead.
 // If the latest missed ones have, the decision ends before them, and the next one passes over them.
 func (s *Scheduler) decideUnfired(
-	job *orrerypb.JobState, pauses orrery.Pauses, times *orrery.Schedule, policy orrery.MisfirePolicy, head, now time.Time,
-) (orrery.Decision, orrery.PauseWindow) {
-	decide := func(times *orrery.Schedule) (orrery.Decision, orrery.PauseWindow) {
+	job *orrerypb.JobState, pauses pause.Pauses, times *schedule.Schedule, policy schedule.MisfirePolicy, head, now time.Time,
+) (schedule.Decision, pause.Window) {
+	decide := func(times *schedule.Schedule) (schedule.Decision, pause.Window) {
 		for raised := policy; ; { // with misfire: all, each one that has run is replaced by an earlier one
 			decision, window := s.decideIn(job, pauses, times, raised, head, now)
 			enough := policy.Max + countFired(job, decision)
@@ -179,7 +179,7 @@ func (s *Scheduler) decideUnfired(
 }
 
 // countFired returns how many catch-ups of a decision the job has fired before.
-func countFired(job *orrerypb.JobState, d orrery.Decision) (n int) {
+func countFired(job *orrerypb.JobState, d schedule.Decision) (n int) {
 	for _, fire := range d.Fires {
 		if fire.CatchUp && store.HasFired(job, wire.Nanos(fire.Due)) {
 			n++

@@ -7,8 +7,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/delivery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -45,10 +47,10 @@ func TestACommandCarriesItsAuthor(t *testing.T) {
 
 // TestAWriteNamesTheSecretsOfItsJob, for the state does not read definitions.
 func TestAWriteNamesTheSecretsOfItsJob(t *testing.T) {
-	job := orrery.Job{
+	job := job.Job{
 		Name:     "a",
 		Schedule: "@manually",
-		Executor: orrery.ExecutorShell,
+		Executor: option.ExecutorShell,
 		ExecutorConfig: map[string]string{
 			"command": "backup", "env": "B=secret://db,A={{secret \"api\"}}",
 		},
@@ -90,7 +92,7 @@ func TestInvalidSecretsAreRefused(t *testing.T) {
 		env.Give(ask(1, request))
 		env.Give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: store.Version})
 		r := answered(t, env)
-		if codeOf(r) != orrery.Invalid || !strings.Contains(r.GetAnswer().GetText(), "expected") {
+		if codeOf(r) != check.Invalid || !strings.Contains(r.GetAnswer().GetText(), "expected") {
 			t.Errorf("%s: answered %v", name, r)
 		}
 	}

@@ -7,8 +7,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -173,10 +173,10 @@ func (c *serverHarness) checkEvents(emitted []any) {
 		}
 		c.effects = append(c.effects, event)
 		due, at := wire.Time(event.GetDueNs()), wire.Time(event.GetAtNs())
-		cause := orrery.CauseKind(event.GetCause())
+		cause := execution.CauseKind(event.GetCause())
 		switch {
 		case event.GetKind() == store.EventExecutionCreated &&
-			(cause == orrery.CauseScheduled || cause == orrery.CauseCatchUp) && !due.IsZero():
+			(cause == execution.CauseScheduled || cause == execution.CauseCatchUp) && !due.IsZero():
 			c.note(decided{event.GetUid(), due, due, true, c.now()})
 		case event.GetKind() == store.EventDecided && event.GetSkippedToNs() != 0:
 			c.note(decided{event.GetUid(), due, wire.Time(event.GetSkippedToNs()), false, at})

@@ -7,7 +7,10 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -19,7 +22,7 @@ func drawn(t *rapid.T) func(int) int {
 }
 
 func shell(name, schedule string) *orrerypb.Job {
-	return wire.FromJob(orrery.Job{
+	return wire.FromJob(job.Job{
 		Name: name, Schedule: schedule, Executor: "shell",
 		ExecutorConfig: map[string]string{"command": "true"},
 	})
@@ -71,9 +74,9 @@ func dueRun(draw func(int) int, n int, knobs ...string) error {
 	c := newServerHarness(draw, knobs...)
 	defer c.state.Close()
 	often, all := shell("often", "@every 1s"), shell("all", "@every 7s")
-	all.Misfire = uint32(orrery.MisfireAll)
+	all.Misfire = uint32(schedule.MisfireAll)
 	seldom := shell("seldom", "*/30 * * * * *")
-	seldom.Overlap = uint32(orrery.OverlapSkip)
+	seldom.Overlap = uint32(job.OverlapSkip)
 	for _, job := range []*orrerypb.Job{often, all, seldom} {
 		c.must(putJob(job))
 	}
@@ -201,7 +204,7 @@ func (c *serverHarness) checkPuts(puts map[string]uint64) {
 			c.breach("the write of %s was never answered", name)
 		case answer.GetCode() == "" && def == nil:
 			c.breach("%s was acknowledged and is not there", name)
-		case answer.GetCode() != "" && answer.GetCode() != string(orrery.Unknown) && def != nil:
+		case answer.GetCode() != "" && answer.GetCode() != string(check.Unknown) && def != nil:
 			c.breach("the write of %s was answered %v, and %s is there", name, answer, name)
 		}
 	}
@@ -218,12 +221,12 @@ func (c *serverHarness) checkRuns(runs []uint64) {
 			c.breach("a run was never answered")
 		case answer.GetCode() == "":
 			done++
-		case answer.GetCode() == string(orrery.Unknown):
+		case answer.GetCode() == string(check.Unknown):
 			unknown++
 		}
 	}
 	for _, e := range c.effects {
-		if e.GetKind() == store.EventExecutionCreated && orrery.CauseKind(e.GetCause()) == orrery.CauseManual {
+		if e.GetKind() == store.EventExecutionCreated && execution.CauseKind(e.GetCause()) == execution.CauseManual {
 			created++
 		}
 	}

@@ -6,9 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -294,8 +295,8 @@ func (s *Store) activate(names []string) {
 		ClockSet:  meta.GetClockSet(),
 		Config:    s.state.Config(),
 		Version:   meta.GetVersion(),
-		Newest:    orrery.ExecutionID(meta.GetLastExecution()),
-		LastFence: orrery.Fence(meta.GetLastFence()),
+		Newest:    execution.ID(meta.GetLastExecution()),
+		LastFence: execution.Fence(meta.GetLastFence()),
 	}
 	gained.Lined, gained.Watches = s.state.Pending()
 	if holds := meta.GetTestHolds(); len(holds) > 0 {
@@ -527,7 +528,7 @@ func (s *Store) readDue(m ReadDue) DueRead {
 		NextBurst:  nextBurst,
 		Paused:     s.state.Paused(),
 		Config:     s.state.Config(),
-		OtherZones: !s.state.FollowsZones(orrery.ZoneRelease()),
+		OtherZones: !s.state.FollowsZones(schedule.ZoneRelease()),
 		ZoneSet:    cmp.Or(s.state.Meta().GetHeadsWanted(), s.state.Meta().GetZoneSet()),
 	}
 }

@@ -3,7 +3,7 @@ package actors
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -47,7 +47,7 @@ func (s *Store) readForClient(m Read) {
 	refuse := func(format string, args ...any) {
 		s.env.Send(Address{Actor: m.ReplyTo}, ReadDone{
 			Ref:      m.Ref,
-			Response: &orrerypb.Response{Answer: refusal(orrery.Unavailable, format, args...)},
+			Response: &orrerypb.Response{Answer: refusal(check.Unavailable, format, args...)},
 		})
 	}
 	if s.diverged {

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -82,7 +82,7 @@ func TestLongReadsAreBounded(t *testing.T) {
 		env.Give(Read{ReplyTo: GatewayName, Ref: ref, Request: listAllJobs()})
 	}
 	refused := asked[ReadDone](t, env)
-	if refused.Ref != maxReadings || codeOf(refused.Response) != orrery.Unavailable {
+	if refused.Ref != maxReadings || codeOf(refused.Response) != check.Unavailable {
 		t.Errorf("answered %v", refused)
 	}
 	env.Give(Read{ReplyTo: GatewayName, Request: getJob("job-1", false)})

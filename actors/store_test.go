@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -200,7 +200,7 @@ func TestTheNotifierGetsItsEvents(t *testing.T) {
 		var commands []*orrerypb.Command
 		for id := range uint64(200) {
 			commands = append(commands, run, &orrerypb.Command{Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{
-				Execution: state.Meta().GetLastExecution() + id + 1, Reason: string(orrery.ReasonUser),
+				Execution: state.Meta().GetLastExecution() + id + 1, Reason: string(execution.ReasonUser),
 			}}})
 		}
 		heard = commit(commands...)

@@ -9,8 +9,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/instrument"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/message"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -61,7 +63,7 @@ type MessageArrived struct {
 	Key      string // of its booking
 	OtherKey string // under which it may have been booked before; "": none
 	Source   string // names it for users
-	Given    orrery.Given
+	Given    job.Given
 	Counted  bool           // it has come back before, and its broker drops what comes back too often
 	Body     *orrerypb.Body // for a retry; nil: every parameter got a value
 
@@ -93,7 +95,7 @@ const (
 	KnobFileKeyOfIncarnation = "file-key-of-incarnation"
 )
 
-var watcherKnobs = orrery.Knobs{
+var watcherKnobs = instrument.Knobs{
 	{
 		Name:      KnobAckBeforeBooking,
 		Component: "Watcher",
@@ -126,10 +128,10 @@ const holdAtMost = 5 * time.Second
 
 var (
 	// rebookDelay is short at first, as the run that leaves no room may be about to end.
-	rebookDelay = orrery.Retry{Backoff: orrery.Backoff{Initial: 50 * time.Millisecond, Max: 5 * time.Second}}
+	rebookDelay = job.Retry{Backoff: job.Backoff{Initial: 50 * time.Millisecond, Max: 5 * time.Second}}
 
 	// relistenDelay spares a broker that is starting.
-	relistenDelay = orrery.Retry{Backoff: orrery.Backoff{Initial: 500 * time.Millisecond, Max: 30 * time.Second}}
+	relistenDelay = job.Retry{Backoff: job.Backoff{Initial: 500 * time.Millisecond, Max: 30 * time.Second}}
 )
 
 // Watcher runs on every member and turns files and messages into bookings, through the Gateway like
@@ -253,7 +255,7 @@ func (a *Watcher) report() {
 	problems := map[string]string{}
 	for _, w := range a.watches {
 		if w.trouble() != "" && problems[w.spec.GetJob()] == "" {
-			name := orrery.Trigger{
+			name := job.Trigger{
 				Kind:    w.spec.GetTrigger().GetKind(),
 				Options: w.spec.GetTrigger().GetOptions(),
 			}.String()
@@ -288,7 +290,7 @@ func (a *Watcher) wait(w *watch, d time.Duration) {
 	w.stop = a.env.After(d, watcherWake{w.pendingRef})
 }
 
-func (a *Watcher) backOff(w *watch, r orrery.Retry) {
+func (a *Watcher) backOff(w *watch, r job.Retry) {
 	w.failures++
 	a.wait(w, r.Delay(w.failures, w.spec.GetUid()))
 }
@@ -363,7 +365,7 @@ func (a *Watcher) arrived(w *watch, m MessageArrived) {
 }
 
 // request returns a booking that is never refused for its values: its run fails instead.
-func (w *watch) request(key, source string, given orrery.Given) *orrerypb.BookRequest {
+func (w *watch) request(key, source string, given job.Given) *orrerypb.BookRequest {
 	return &orrerypb.BookRequest{
 		Name:      w.spec.GetJob(),
 		Uid:       w.spec.GetUid(),
@@ -386,8 +388,8 @@ func (a *Watcher) book(w *watch, r *orrerypb.BookRequest) {
 
 func (a *Watcher) answered(w *watch, answer *orrerypb.Answer) {
 	a.dropPending(w)
-	code, refusal := orrery.Code(answer.GetCode()), ""
-	if code != "" && code != orrery.Unavailable && code != orrery.Unknown { // these codes are temporary
+	code, refusal := check.Code(answer.GetCode()), ""
+	if code != "" && code != check.Unavailable && code != check.Unknown { // these codes are temporary
 		refusal = answer.GetText()
 	}
 	if w.folder != nil {
@@ -412,7 +414,7 @@ func (a *Watcher) answered(w *watch, answer *orrerypb.Answer) {
 // refused asks again later, with the message or without. A message that has come back before must not come back again,
 // and becomes a booking that waits. One that may be booked is kept: without an id, it would run twice.
 func (a *Watcher) refused(w *watch, answer *orrerypb.Answer) {
-	w.unsure = !answer.GetNoRoom() && (w.unsure || orrery.Code(answer.GetCode()) == orrery.Unknown)
+	w.unsure = !answer.GetNoRoom() && (w.unsure || check.Code(answer.GetCode()) == check.Unknown)
 	switch {
 	case w.message == nil && answer.GetNoRoom():
 		w.listenProblem = "" // it will not try the broker for a while

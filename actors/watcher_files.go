@@ -7,8 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -26,7 +27,7 @@ const (
 	// MaxSourceAge is the age at which a file or message no longer starts a run, since its key may be
 	// forgotten by then. A new subscription begins no further back. The hour allows for clocks that
 	// differ.
-	MaxSourceAge = orrery.BookingKept - time.Hour
+	MaxSourceAge = job.BookingKept - time.Hour
 )
 
 // File is a regular file, as one scan found it.
@@ -78,13 +79,13 @@ type seenFile struct {
 
 // newFolder returns nil unless the trigger is one of files.
 func newFolder(t *orrerypb.JobTrigger, boot actor.Uptime) *folder {
-	if t.GetKind() != orrery.TriggerFile {
+	if t.GetKind() != option.TriggerFile {
 		return nil
 	}
-	set, _ := orrery.TriggerOptions(orrery.TriggerFile)
+	set, _ := option.OfTrigger(option.TriggerFile)
 	o := set.Read(t.GetOptions())
 	return &folder{
-		pattern: o.Text(orrery.TriggerFile),
+		pattern: o.Text(option.TriggerFile),
 		settle:  o.Duration("settle"),
 		minSize: o.Size("min_size"),
 		opened:  boot,
@@ -182,11 +183,11 @@ func (a *Watcher) fileRequest(w *watch, file File) *orrerypb.BookRequest {
 	if a.env.Knob(KnobFileKeyOfIncarnation) {
 		identity = fmt.Appendf(identity, "\x00%d", a.env.Incarnation())
 	}
-	key, otherKey := orrery.FileKey(identity), orrery.FileKey(fmt.Appendf(identity, "\x00%s", a.env.Self()))
+	key, otherKey := job.FileKey(identity), job.FileKey(fmt.Appendf(identity, "\x00%s", a.env.Self()))
 	if w.spec.GetEachMember() {
 		key, otherKey = otherKey, key
 	}
-	r := w.request(key, file.Path, orrery.Given{})
+	r := w.request(key, file.Path, job.Given{})
 	r.Member = a.env.Self()
 	r.OtherKey = otherKey
 	r.Size = file.Size
@@ -199,12 +200,12 @@ func (a *Watcher) fileRequest(w *watch, file File) *orrerypb.BookRequest {
 }
 
 // setFileValues gives a booking the values that a job's parameters take from its file.
-func setFileValues(r *orrerypb.BookRequest, params orrery.Params) {
+func setFileValues(r *orrerypb.BookRequest, params job.Params) {
 	body, _ := json.Marshal(map[string]any{"path": r.Source, "size": r.Size}) // cannot fail
 	values, err := params.Extract(body)
-	given := orrery.Given{Values: values}
+	given := job.Given{Values: values}
 	if err != nil {
-		given = orrery.Unfit(err)
+		given = job.Unfit(err)
 	}
 	r.Values = wire.FromGiven(given)
 	if len(values) < len(params) {

@@ -6,8 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -38,16 +40,16 @@ func watchedTrigger(kind string, options map[string]string) *orrerypb.WatchedTri
 		Uid:     7,
 		Trigger: &orrerypb.JobTrigger{Kind: kind, Options: options},
 		SinceNs: wire.Nanos(actortest.Epoch.Add(-30 * 24 * time.Hour)),
-		Params:  wire.FromParams(orrery.Params{"name": {From: "path"}}),
+		Params:  wire.FromParams(job.Params{"name": {From: "path"}}),
 	}
 }
 
 func csvTrigger() *orrerypb.WatchedTrigger {
-	return watchedTrigger(orrery.TriggerFile, map[string]string{"file": "/in/*.csv"})
+	return watchedTrigger(option.TriggerFile, map[string]string{"file": "/in/*.csv"})
 }
 
 func topicTrigger() *orrerypb.WatchedTrigger {
-	return watchedTrigger(orrery.ExecutorKafka, map[string]string{"brokerAddress": "k", "topic": "orders"})
+	return watchedTrigger(option.ExecutorKafka, map[string]string{"brokerAddress": "k", "topic": "orders"})
 }
 
 func newWatcherWorld(t *testing.T, member string, triggers ...*orrerypb.WatchedTrigger) *watcherWorld {
@@ -75,7 +77,7 @@ func (w *watcherWorld) asks() []Ask {
 }
 
 // answer answers all requests with a code, and those that follow from that. It returns them.
-func (w *watcherWorld) answer(code orrery.Code) (all []*orrerypb.BookRequest) {
+func (w *watcherWorld) answer(code check.Code) (all []*orrerypb.BookRequest) {
 	for asks := w.asks(); len(asks) > 0; asks = w.asks() {
 		for _, ask := range asks {
 			all = append(all, ask.Request.GetBook())
@@ -91,7 +93,7 @@ func (w *watcherWorld) answer(code orrery.Code) (all []*orrerypb.BookRequest) {
 }
 
 // scans answers n scans with these files, and returns the bookings.
-func (w *watcherWorld) scans(n int, code orrery.Code, files ...File) (all []*orrerypb.BookRequest) {
+func (w *watcherWorld) scans(n int, code check.Code, files ...File) (all []*orrerypb.BookRequest) {
 	w.t.Helper()
 	for i := range n {
 		w.wantCalls("scan")
@@ -167,7 +169,7 @@ func TestTheKeyOfAFileSurvivesRestartsAndRemounts(t *testing.T) {
 		key("m1", true, 0) == key("m2", true, 0) {
 		t.Error("keys must differ between members with targets all, and only then")
 	}
-	if err := orrery.CheckBookingKey(key("m1", false, 0)); err != nil {
+	if err := job.CheckBookingKey(key("m1", false, 0)); err != nil {
 		t.Error(err)
 	}
 }
@@ -182,7 +184,7 @@ func TestOldFilesStartNothing(t *testing.T) {
 		"",
 		csvFile("new", 1, 0),
 		csvFile("before", 1, 31*24*time.Hour),
-		csvFile("old", 1, orrery.BookingKept),
+		csvFile("old", 1, job.BookingKept),
 		moved,
 	)
 	if len(booked) != 2 || booked[0].Source != moved.Path || booked[1].Source != "/in/new.csv" ||
@@ -193,7 +195,7 @@ func TestOldFilesStartNothing(t *testing.T) {
 
 func TestAFileIsBookedAgainUntilItIsAnswered(t *testing.T) {
 	w, file := newWatcherWorld(t, "m1", csvTrigger()), csvFile("a", 1, 0)
-	booked := slices.Concat(w.scans(3, orrery.Unknown, file), w.scans(1, orrery.Conflict, file))
+	booked := slices.Concat(w.scans(3, check.Unknown, file), w.scans(1, check.Conflict, file))
 	if !strings.HasSuffix(w.problems["load"], "it is conflict") {
 		t.Errorf("problems: %v", w.problems)
 	}
@@ -207,11 +209,11 @@ func TestAMessageIsAcknowledgedOnlyWhenItIsBooked(t *testing.T) {
 	w := newWatcherWorld(t, "m1", topicTrigger())
 	w.wantCalls("listen")
 	w.Give(Listening{w.ref}, MessageArrived{Ref: w.ref, Key: "k1"})
-	for _, code := range []orrery.Code{orrery.Unavailable, orrery.Unknown, orrery.Conflict, ""} {
+	for _, code := range []check.Code{check.Unavailable, check.Unknown, check.Conflict, ""} {
 		w.wantCalls()
 		booked := w.answer(code)
 		if len(booked) != 1 || booked[0].Key != "k1" || !booked[0].NeedsRoom ||
-			!booked[0].Unchecked || (len(w.problems) > 0) != (code == orrery.Conflict) {
+			!booked[0].Unchecked || (len(w.problems) > 0) != (code == check.Conflict) {
 			t.Fatalf("%s: booked %v; problems: %v", code, booked, w.problems)
 		}
 		w.Pass(time.Minute)
@@ -263,7 +265,7 @@ func TestOnlyChangedWatchesStartOver(t *testing.T) {
 }
 
 func TestAWiderPatternTakesOverWhatWasNotBooked(t *testing.T) {
-	trigger := watchedTrigger(orrery.TriggerFile, map[string]string{"file": "/in/*"})
+	trigger := watchedTrigger(option.TriggerFile, map[string]string{"file": "/in/*"})
 	trigger.SinceNs = wire.Nanos(actortest.Epoch.Add(-time.Minute))
 	trigger.Former = []*orrerypb.FormerTrigger{
 		{Trigger: csvTrigger().Trigger, SinceNs: wire.Nanos(actortest.Epoch.Add(-2 * time.Hour))},
@@ -300,7 +302,7 @@ func TestAListenerThatGetsNothingIsAProblem(t *testing.T) {
 }
 
 func TestAMessageThatCannotStartGoesBackOnce(t *testing.T) {
-	trigger := watchedTrigger(orrery.ExecutorRabbitMQ, map[string]string{"queue.name": "orders"})
+	trigger := watchedTrigger(option.ExecutorRabbitMQ, map[string]string{"queue.name": "orders"})
 	trigger.GivesBack = true
 	w := newWatcherWorld(t, "m1", trigger)
 	// reply answers the one request, and lets the time for the next one pass.
@@ -314,8 +316,8 @@ func TestAMessageThatCannotStartGoesBackOnce(t *testing.T) {
 		w.Pass(2 * holdAtMost)
 		return asks[0].Request.GetBook()
 	}
-	full := &orrerypb.Answer{Code: string(orrery.Unavailable), NoRoom: true}
-	unknown := &orrerypb.Answer{Code: string(orrery.Unknown)}
+	full := &orrerypb.Answer{Code: string(check.Unavailable), NoRoom: true}
+	unknown := &orrerypb.Answer{Code: string(check.Unknown)}
 	if asked := reply(full); !asked.OnlyAsks {
 		t.Errorf("got %v", asked)
 	}

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -233,8 +233,8 @@ func TestDecodeEnvelopeRefuses(t *testing.T) {
 
 func wantInvalid(t *testing.T, err error, text string) {
 	t.Helper()
-	if err == nil || !strings.Contains(err.Error(), text) || orrery.CodeOf(err) != orrery.Invalid {
-		t.Errorf("error %v, code %q; want %q, code %q", err, orrery.CodeOf(err), text, orrery.Invalid)
+	if err == nil || !strings.Contains(err.Error(), text) || check.CodeOf(err) != check.Invalid {
+		t.Errorf("error %v, code %q; want %q, code %q", err, check.CodeOf(err), text, check.Invalid)
 	}
 }
 
@@ -338,8 +338,8 @@ func FuzzDecodeEnvelope(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		e, msg, err := DecodeEnvelope(b)
 		if err != nil {
-			if orrery.CodeOf(err) != orrery.Invalid {
-				t.Fatalf("%v has code %q", err, orrery.CodeOf(err))
+			if check.CodeOf(err) != check.Invalid {
+				t.Fatalf("%v has code %q", err, check.CodeOf(err))
 			}
 			return
 		}

@@ -6,8 +6,11 @@ package proto
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/codec"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -28,7 +31,7 @@ func Time(ns int64) time.Time {
 }
 
 // FromJob converts a job to the wire.
-func FromJob(j orrery.Job) *orrerypb.Job {
+func FromJob(j job.Job) *orrerypb.Job {
 	w := &orrerypb.Job{
 		Name:            j.Name,
 		DisplayName:     j.DisplayName,
@@ -92,7 +95,7 @@ func FromJob(j orrery.Job) *orrerypb.Job {
 	for _, step := range j.Canary {
 		w.Canary = append(w.Canary, &orrerypb.CanaryStep{N: int64(step.N), Percent: step.Percent})
 	}
-	if j.Retry != (orrery.Retry{}) {
+	if j.Retry != (job.Retry{}) {
 		w.Retry = fromRetry(j.Retry)
 	}
 	for _, t := range j.Triggers {
@@ -108,7 +111,7 @@ func FromJob(j orrery.Job) *orrerypb.Job {
 	return w
 }
 
-// TranslateLegacy returns a legacy attempt with the options of [orrery.Job.Translated], and any other attempt as it
+// TranslateLegacy returns a legacy attempt with the options of [job.Job.Translated], and any other attempt as it
 // is. It does not modify run.
 func TranslateLegacy(run *orrerypb.RunAttempt) *orrerypb.RunAttempt {
 	if !run.GetLegacy() {
@@ -130,8 +133,8 @@ func TranslateLegacy(run *orrerypb.RunAttempt) *orrerypb.RunAttempt {
 
 // ToJob is the inverse of FromJob. Unknown enumeration values are preserved for Validate to
 // reject. A nil job is the zero one.
-func ToJob(w *orrerypb.Job) orrery.Job {
-	j := orrery.Job{
+func ToJob(w *orrerypb.Job) job.Job {
+	j := job.Job{
 		Name:        w.GetName(),
 		DisplayName: w.GetDisplayName(),
 		Description: w.GetDescription(),
@@ -139,24 +142,24 @@ func ToJob(w *orrerypb.Job) orrery.Job {
 		OwnerEmail:  w.GetOwnerEmail(),
 		Schedule:    w.GetSchedule(),
 		Timezone:    w.GetTimezone(),
-		DST: orrery.DST{
-			Gap:    orrery.GapRule(narrow(w.GetGap())),
-			Repeat: orrery.RepeatRule(narrow(w.GetRepeat())),
+		DST: schedule.DST{
+			Gap:    schedule.GapRule(narrow(w.GetGap())),
+			Repeat: schedule.RepeatRule(narrow(w.GetRepeat())),
 		},
 		StartsAt:       Time(w.GetStartsAtNs()),
 		ExpiresAt:      Time(w.GetExpiresAtNs()),
 		Disabled:       w.GetDisabled(),
 		Ephemeral:      w.GetEphemeral(),
 		Tags:           w.GetTags(),
-		Targets:        orrery.Targets(narrow(w.GetTargets())),
+		Targets:        placement.Targets(narrow(w.GetTargets())),
 		Metadata:       w.GetMetadata(),
 		Labels:         w.GetLabels(),
-		Overlap:        orrery.Overlap(narrow(w.GetOverlap())),
+		Overlap:        job.Overlap(narrow(w.GetOverlap())),
 		QueueLimit:     int(w.GetQueueLimit()),
 		Priority:       int(w.GetPriority()),
-		QueueKeep:      orrery.QueueKeep(narrow(w.GetQueueKeep())),
+		QueueKeep:      job.QueueKeep(narrow(w.GetQueueKeep())),
 		MaxParallel:    int(w.GetMaxParallel()),
-		Misfire:        orrery.Misfire(narrow(w.GetMisfire())),
+		Misfire:        schedule.Misfire(narrow(w.GetMisfire())),
 		MisfireWindow:  time.Duration(w.GetMisfireWindowNs()),
 		MisfireMax:     int(w.GetMisfireMax()),
 		Retry:          toRetry(w.GetRetry()),
@@ -164,17 +167,17 @@ func ToJob(w *orrerypb.Job) orrery.Job {
 		KillGrace:      time.Duration(w.GetKillGraceNs()),
 		StartDeadline:  time.Duration(w.GetStartDeadlineNs()),
 		Deadline:       time.Duration(w.GetDeadlineNs()),
-		OnLost:         orrery.OnLost(narrow(w.GetOnLost())),
-		Delivery:       orrery.Delivery(narrow(w.GetDelivery())),
-		Join:           orrery.Join(narrow(w.GetJoin())),
+		OnLost:         job.OnLost(narrow(w.GetOnLost())),
+		Delivery:       job.Delivery(narrow(w.GetDelivery())),
+		Join:           job.Join(narrow(w.GetJoin())),
 		Executor:       w.GetExecutor(),
 		ExecutorConfig: w.GetExecutorConfig(),
 		History:        int(w.GetHistory()),
 		Notify:         toNotify(w.GetNotify()),
-		Compat:         orrery.Compat(narrow(w.GetCompat())),
+		Compat:         schedule.Compat(narrow(w.GetCompat())),
 		Needs:          toNeeds(w.GetNeeds()),
 		Days:           ToDays(w.GetDays()),
-		ForDate:        orrery.ForDate(narrow(w.GetForDate())),
+		ForDate:        schedule.ForDate(narrow(w.GetForDate())),
 		WaitFor:        toNeeds(w.GetWaitFor()),
 		FinishBy:       w.GetFinishBy(),
 		Params:         ToParams(w.GetParams()),
@@ -182,21 +185,21 @@ func ToJob(w *orrerypb.Job) orrery.Job {
 		PauseAfter:     int(w.GetPauseAfter()),
 		Legacy:         w.GetLegacy(),
 		Each:           toEach(w.GetEach()),
-		Parallel:       orrery.Parallel{N: int(w.GetParallel()), Percent: w.GetParallelPercent()},
+		Parallel:       job.Parallel{N: int(w.GetParallel()), Percent: w.GetParallelPercent()},
 		StopAfter:      int(w.GetStopAfter()),
-		Rules:          orrery.Rules(narrow(w.GetRules())),
+		Rules:          schedule.Rules(narrow(w.GetRules())),
 		ResourceQueue:  int(w.GetResourceQueue()),
 		LatestOnly:     w.GetLatestOnly(),
-		Former: orrery.FormerRules{
-			Rules: orrery.Rules(narrow(w.GetFormerRules())),
-			Until: orrery.Date(w.GetFormerUntil()),
+		Former: schedule.FormerRules{
+			Rules: schedule.Rules(narrow(w.GetFormerRules())),
+			Until: schedule.Date(w.GetFormerUntil()),
 		},
 		StopAfterPercent: int(w.GetStopAfterPercent()),
 		MemberOf:         w.GetMemberOf(),
 		Approval:         ToApproval(w.GetApproval()),
 	}
 	for _, step := range w.GetCanary() {
-		j.Canary = append(j.Canary, orrery.Parallel{N: int(step.GetN()), Percent: step.GetPercent()})
+		j.Canary = append(j.Canary, job.Parallel{N: int(step.GetN()), Percent: step.GetPercent()})
 	}
 	for _, t := range w.GetTriggers() {
 		j.Triggers = append(j.Triggers, ToTrigger(t))
@@ -213,40 +216,40 @@ func ToJob(w *orrerypb.Job) orrery.Job {
 // narrow converts values that do not fit a byte to one that is invalid in every enumeration.
 func narrow(v uint32) uint8 { return uint8(min(v, 255)) }
 
-func fromNeeds(needs []orrery.Need) (w []*orrerypb.Need) {
+func fromNeeds(needs []job.Need) (w []*orrerypb.Need) {
 	for _, n := range needs {
 		w = append(w, &orrerypb.Need{Job: n.Job, On: uint32(n.On)})
 	}
 	return w
 }
 
-func toNeeds(w []*orrerypb.Need) (needs []orrery.Need) {
+func toNeeds(w []*orrerypb.Need) (needs []job.Need) {
 	for _, n := range w {
-		needs = append(needs, orrery.Need{Job: n.GetJob(), On: orrery.NeedOn(narrow(n.GetOn()))})
+		needs = append(needs, job.Need{Job: n.GetJob(), On: job.NeedOn(narrow(n.GetOn()))})
 	}
 	return needs
 }
 
 // fromApproval returns nil for the zero value. Any setting requires the approval, so that none is lost by mistake.
-func fromApproval(a orrery.Approval) *orrerypb.ApprovalRule {
-	if a == (orrery.Approval{}) {
+func fromApproval(a job.Approval) *orrerypb.ApprovalRule {
+	if a == (job.Approval{}) {
 		return nil
 	}
 	return &orrerypb.ApprovalRule{Role: uint32(a.Role), SecondPerson: a.SecondPerson, WithinNs: int64(a.Within)}
 }
 
 // ToApproval converts the rule of an approval from the wire. nil asks for none.
-func ToApproval(w *orrerypb.ApprovalRule) orrery.Approval {
-	return orrery.Approval{
+func ToApproval(w *orrerypb.ApprovalRule) job.Approval {
+	return job.Approval{
 		Required:     w != nil,
-		Role:         orrery.ApproverRole(narrow(w.GetRole())),
+		Role:         job.ApproverRole(narrow(w.GetRole())),
 		SecondPerson: w.GetSecondPerson(),
 		Within:       time.Duration(w.GetWithinNs()),
 	}
 }
 
 // FromDays converts days to the wire. The zero value is nil.
-func FromDays(d orrery.Days) *orrerypb.Days {
+func FromDays(d schedule.Days) *orrerypb.Days {
 	if d.IsZero() {
 		return nil
 	}
@@ -254,21 +257,21 @@ func FromDays(d orrery.Days) *orrerypb.Days {
 }
 
 // ToDays is the inverse of FromDays.
-func ToDays(w *orrerypb.Days) orrery.Days {
-	return orrery.Days{Only: w.GetOnly(), Except: w.GetExcept(), Instead: orrery.Instead(narrow(w.GetInstead()))}
+func ToDays(w *orrerypb.Days) schedule.Days {
+	return schedule.Days{Only: w.GetOnly(), Except: w.GetExcept(), Instead: schedule.Instead(narrow(w.GetInstead()))}
 }
 
-func fromRetry(r orrery.Retry) *orrerypb.Retry {
+func fromRetry(r job.Retry) *orrerypb.Retry {
 	return &orrerypb.Retry{
 		Max: int64(r.Max), InitialNs: int64(r.Backoff.Initial), Factor: int64(r.Backoff.Factor),
 		MaxNs: int64(r.Backoff.Max), Jitter: int64(r.Backoff.Jitter), On: uint32(r.On), Node: uint32(r.Node),
 	}
 }
 
-func toRetry(w *orrerypb.Retry) orrery.Retry {
-	return orrery.Retry{
-		Max: int(w.GetMax()), On: orrery.RetryOn(narrow(w.GetOn())), Node: orrery.RetryNode(narrow(w.GetNode())),
-		Backoff: orrery.Backoff{
+func toRetry(w *orrerypb.Retry) job.Retry {
+	return job.Retry{
+		Max: int(w.GetMax()), On: job.RetryOn(narrow(w.GetOn())), Node: job.RetryNode(narrow(w.GetNode())),
+		Backoff: job.Backoff{
 			Initial: time.Duration(w.GetInitialNs()), Factor: int(w.GetFactor()),
 			Max: time.Duration(w.GetMaxNs()), Jitter: int(w.GetJitter()),
 		},
@@ -276,7 +279,7 @@ func toRetry(w *orrerypb.Retry) orrery.Retry {
 }
 
 // fromNotify returns nil for the zero value.
-func fromNotify(n orrery.Notify) *orrerypb.Notify {
+func fromNotify(n job.Notify) *orrerypb.Notify {
 	w := &orrerypb.Notify{
 		On:          uint32(n.On),
 		When:        uint32(n.When),
@@ -295,10 +298,10 @@ func fromNotify(n orrery.Notify) *orrerypb.Notify {
 	return w
 }
 
-func toNotify(w *orrerypb.Notify) orrery.Notify {
-	return orrery.Notify{
-		On:        orrery.NotifyOn(narrow(w.GetOn())),
-		When:      orrery.News(narrow(w.GetWhen())),
+func toNotify(w *orrerypb.Notify) job.Notify {
+	return job.Notify{
+		On:        job.NotifyOn(narrow(w.GetOn())),
+		When:      job.News(narrow(w.GetWhen())),
 		SlowAfter: time.Duration(w.GetSlowAfterNs()),
 		Before:    ToWebhook(w.GetBefore()),
 		After:     ToWebhook(w.GetAfter()),
@@ -309,7 +312,7 @@ func toNotify(w *orrerypb.Notify) orrery.Notify {
 	}
 }
 
-func fromWebhook(h orrery.Webhook) *orrerypb.Webhook {
+func fromWebhook(h job.Webhook) *orrerypb.Webhook {
 	if h.URL == "" && h.Headers == nil && h.Payload == "" {
 		return nil
 	}
@@ -317,12 +320,12 @@ func fromWebhook(h orrery.Webhook) *orrerypb.Webhook {
 }
 
 // ToWebhook converts a webhook from the wire. nil is the zero value.
-func ToWebhook(w *orrerypb.Webhook) orrery.Webhook {
-	return orrery.Webhook{URL: w.GetUrl(), Headers: w.GetHeaders(), Payload: w.GetPayload()}
+func ToWebhook(w *orrerypb.Webhook) job.Webhook {
+	return job.Webhook{URL: w.GetUrl(), Headers: w.GetHeaders(), Payload: w.GetPayload()}
 }
 
 // FromConfig converts the cluster's settings to the wire.
-func FromConfig(c orrery.ClusterConfig) *orrerypb.ClusterConfig {
+func FromConfig(c job.ClusterConfig) *orrerypb.ClusterConfig {
 	return &orrerypb.ClusterConfig{
 		Zone:             c.Zone,
 		LostAfterNs:      int64(c.LostAfter),
@@ -342,8 +345,8 @@ func FromConfig(c orrery.ClusterConfig) *orrerypb.ClusterConfig {
 }
 
 // ToConfig is the inverse of FromConfig. nil is the zero value.
-func ToConfig(w *orrerypb.ClusterConfig) orrery.ClusterConfig {
-	return orrery.ClusterConfig{
+func ToConfig(w *orrerypb.ClusterConfig) job.ClusterConfig {
+	return job.ClusterConfig{
 		Zone:            w.GetZone(),
 		LostAfter:       time.Duration(w.GetLostAfterNs()),
 		HeartbeatEvery:  time.Duration(w.GetHeartbeatEveryNs()),
@@ -354,17 +357,17 @@ func ToConfig(w *orrerypb.ClusterConfig) orrery.ClusterConfig {
 		RequestsKept:    int(w.GetRequestsKept()),
 		RequestsMaxAge:  time.Duration(w.GetRequestsMaxAgeNs()),
 		DkronPlacement:  w.GetDkronPlacement(),
-		Compat:          orrery.Compat(narrow(w.GetCompat())),
-		Notify: orrery.ClusterNotify{
+		Compat:          schedule.Compat(narrow(w.GetCompat())),
+		Notify: job.ClusterNotify{
 			Before: w.GetNotifyBefore(),
-			After:  orrery.NotifyEnds(narrow(w.GetNotifyAfter())),
-			When:   orrery.News(narrow(w.GetNotifyWhen())),
+			After:  job.NotifyEnds(narrow(w.GetNotifyAfter())),
+			When:   job.News(narrow(w.GetNotifyWhen())),
 		},
 	}
 }
 
 // FromResult converts the end of an attempt to the wire.
-func FromResult(r orrery.Result) *orrerypb.Result {
+func FromResult(r execution.Result) *orrerypb.Result {
 	return &orrerypb.Result{
 		Succeeded:  r.Succeeded,
 		ExitCode:   int64(r.ExitCode),
@@ -383,11 +386,11 @@ func FromResult(r orrery.Result) *orrerypb.Result {
 }
 
 // ToResult is the inverse of FromResult. nil is the zero value.
-func ToResult(w *orrerypb.Result) orrery.Result {
-	return orrery.Result{
+func ToResult(w *orrerypb.Result) execution.Result {
+	return execution.Result{
 		Succeeded: w.GetSucceeded(),
 		ExitCode:  int(w.GetExitCode()),
-		Reason:    orrery.Reason(w.GetReason()),
+		Reason:    execution.Reason(w.GetReason()),
 		Started:   Time(w.GetStartedNs()),
 		Finished:  Time(w.GetFinishedNs()),
 		Output:    w.GetOutput(),
@@ -402,32 +405,34 @@ func ToResult(w *orrerypb.Result) orrery.Result {
 }
 
 // FromCost converts a cost to the wire. The zero value is nil.
-func FromCost(c orrery.Cost) *orrerypb.Cost {
-	if c == (orrery.Cost{}) {
+func FromCost(c execution.Cost) *orrerypb.Cost {
+	if c == (execution.Cost{}) {
 		return nil
 	}
 	return &orrerypb.Cost{CpuNs: int64(c.CPU), MemoryBytes: c.Memory, MemoryAtMost: c.MemoryAtMost}
 }
 
 // ToCost is the inverse of FromCost.
-func ToCost(w *orrerypb.Cost) orrery.Cost {
-	return orrery.Cost{CPU: time.Duration(w.GetCpuNs()), Memory: w.GetMemoryBytes(), MemoryAtMost: w.GetMemoryAtMost()}
+func ToCost(w *orrerypb.Cost) execution.Cost {
+	return execution.Cost{
+		CPU: time.Duration(w.GetCpuNs()), Memory: w.GetMemoryBytes(), MemoryAtMost: w.GetMemoryAtMost(),
+	}
 }
 
 // FromAttempt converts an attempt and its fence to the wire.
-func FromAttempt(a orrery.AttemptID, f orrery.Fence) *orrerypb.AttemptRef {
+func FromAttempt(a execution.AttemptID, f execution.Fence) *orrerypb.AttemptRef {
 	return &orrerypb.AttemptRef{Execution: uint64(a.Execution), Slot: uint32(a.Slot), N: uint32(a.N), Fence: uint64(f)}
 }
 
 // ToAttempt is the inverse of FromAttempt.
-func ToAttempt(w *orrerypb.AttemptRef) (orrery.AttemptID, orrery.Fence) {
-	return orrery.AttemptID{
-		Execution: orrery.ExecutionID(w.GetExecution()), Slot: int(w.GetSlot()), N: int(w.GetN()),
-	}, orrery.Fence(w.GetFence())
+func ToAttempt(w *orrerypb.AttemptRef) (execution.AttemptID, execution.Fence) {
+	return execution.AttemptID{
+		Execution: execution.ID(w.GetExecution()), Slot: int(w.GetSlot()), N: int(w.GetN()),
+	}, execution.Fence(w.GetFence())
 }
 
 // FromDecision converts a decision about due times to the wire.
-func FromDecision(d orrery.Decision) *orrerypb.Decision {
+func FromDecision(d schedule.Decision) *orrerypb.Decision {
 	w := &orrerypb.Decision{
 		DueNs:         Nanos(d.Due),
 		SkippedFromNs: Nanos(d.Skipped.From), SkippedToNs: Nanos(d.Skipped.To), SkippedReason: string(d.Skipped.Reason),
@@ -440,20 +445,21 @@ func FromDecision(d orrery.Decision) *orrerypb.Decision {
 }
 
 // ToDecision is the inverse of FromDecision. nil is the zero Decision.
-func ToDecision(w *orrerypb.Decision) orrery.Decision {
-	d := orrery.Decision{
+func ToDecision(w *orrerypb.Decision) schedule.Decision {
+	d := schedule.Decision{
 		Due: Time(w.GetDueNs()),
-		Skipped: orrery.Span{
-			From: Time(w.GetSkippedFromNs()), To: Time(w.GetSkippedToNs()), Reason: orrery.Reason(w.GetSkippedReason()),
-			Pause: w.GetSkippedPause(),
+		Skipped: schedule.Span{
+			From: Time(w.GetSkippedFromNs()), To: Time(w.GetSkippedToNs()),
+			Reason: execution.Reason(w.GetSkippedReason()),
+			Pause:  w.GetSkippedPause(),
 		},
 		Next: Time(w.GetNextNs()),
 	}
 	for _, f := range w.GetFires() {
-		d.Fires = append(d.Fires, orrery.FireTime{
+		d.Fires = append(d.Fires, schedule.FireTime{
 			Due:     Time(f.GetDueNs()),
 			CatchUp: f.GetCatchUp(),
-			Date:    orrery.Date(f.GetDate()),
+			Date:    schedule.Date(f.GetDate()),
 		})
 	}
 	return d

@@ -13,7 +13,10 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -36,7 +39,7 @@ func fill(v reflect.Value, next *int64) {
 	case time.Time:
 		v.Set(reflect.ValueOf(time.Unix(0, *next).UTC()))
 		return
-	case *orrery.Calendars: // not a part of the settings on the wire
+	case *schedule.Calendars: // not a part of the settings on the wire
 		return
 	case []byte:
 		v.SetBytes([]byte{byte(*next)})
@@ -106,14 +109,14 @@ func TestConversionsCoverEveryField(t *testing.T) {
 		there proto.Message
 		back  func() any
 	}{
-		"job": {filled[orrery.Job](), FromJob(filled[orrery.Job]()),
-			func() any { return ToJob(wire(t, FromJob(filled[orrery.Job]()))) }},
-		"config": {filled[orrery.ClusterConfig](), FromConfig(filled[orrery.ClusterConfig]()),
-			func() any { return ToConfig(wire(t, FromConfig(filled[orrery.ClusterConfig]()))) }},
-		"pause": {filled[orrery.Pause](), FromPause(filled[orrery.Pause]()).Pause,
-			func() any { return ToPause(wire(t, FromPause(filled[orrery.Pause]()))) }},
-		"result": {filled[orrery.Result](), FromResult(filled[orrery.Result]()),
-			func() any { return ToResult(wire(t, FromResult(filled[orrery.Result]()))) }},
+		"job": {filled[job.Job](), FromJob(filled[job.Job]()),
+			func() any { return ToJob(wire(t, FromJob(filled[job.Job]()))) }},
+		"config": {filled[job.ClusterConfig](), FromConfig(filled[job.ClusterConfig]()),
+			func() any { return ToConfig(wire(t, FromConfig(filled[job.ClusterConfig]()))) }},
+		"pause": {filled[pause.Pause](), FromPause(filled[pause.Pause]()).Pause,
+			func() any { return ToPause(wire(t, FromPause(filled[pause.Pause]()))) }},
+		"result": {filled[execution.Result](), FromResult(filled[execution.Result]()),
+			func() any { return ToResult(wire(t, FromResult(filled[execution.Result]()))) }},
 		"attempt": {filled[attempt](), filled[attempt]().from(),
 			func() any { return toAttempt(wire(t, filled[attempt]().from())) }},
 	} {
@@ -130,8 +133,8 @@ func TestConversionsCoverEveryField(t *testing.T) {
 
 // attempt is what FromAttempt takes, as one value.
 type attempt struct {
-	ID    orrery.AttemptID
-	Fence orrery.Fence
+	ID    execution.AttemptID
+	Fence execution.Fence
 }
 
 func (a attempt) from() *orrerypb.AttemptRef { return FromAttempt(a.ID, a.Fence) }
@@ -153,32 +156,32 @@ var anySlot = rapid.IntRange(0, math.MaxUint32)
 func anyWord[T any]() *rapid.Generator[T] {
 	return rapid.MakeCustom[T](rapid.MakeConfig{
 		Types: map[reflect.Type]*rapid.Generator[any]{
-			reflect.TypeFor[time.Time]():         anyTime.AsAny(),
-			reflect.TypeFor[*orrery.Calendars](): rapid.Just[*orrery.Calendars](nil).AsAny(),
+			reflect.TypeFor[time.Time]():           anyTime.AsAny(),
+			reflect.TypeFor[*schedule.Calendars](): rapid.Just[*schedule.Calendars](nil).AsAny(),
 		},
 		Fields: map[reflect.Type]map[string]*rapid.Generator[any]{
-			reflect.TypeFor[orrery.AttemptID](): {"Slot": anySlot.AsAny(), "N": anySlot.AsAny()},
-			reflect.TypeFor[orrery.Approval]():  {"Required": rapid.Just(true).AsAny()}, // the wire has no other with settings
+			reflect.TypeFor[execution.AttemptID](): {"Slot": anySlot.AsAny(), "N": anySlot.AsAny()},
+			reflect.TypeFor[job.Approval]():        {"Required": rapid.Just(true).AsAny()}, // the wire has no other with settings
 		},
 	})
 }
 
 func TestConversionsRoundTrip(t *testing.T) {
 	t.Run("job", rapid.MakeCheck(func(t *rapid.T) {
-		survives(t, anyWord[orrery.Job](), func(j orrery.Job) orrery.Job { return ToJob(wire(t, FromJob(j))) })
+		survives(t, anyWord[job.Job](), func(j job.Job) job.Job { return ToJob(wire(t, FromJob(j))) })
 	}))
 	t.Run("config", rapid.MakeCheck(func(t *rapid.T) {
-		survives(t, anyWord[orrery.ClusterConfig](), func(c orrery.ClusterConfig) orrery.ClusterConfig {
+		survives(t, anyWord[job.ClusterConfig](), func(c job.ClusterConfig) job.ClusterConfig {
 			return ToConfig(wire(t, FromConfig(c)))
 		})
 	}))
 	t.Run("calendar", rapid.MakeCheck(func(t *rapid.T) {
-		survives(t, anyWord[orrery.Calendar](), func(c orrery.Calendar) orrery.Calendar {
+		survives(t, anyWord[schedule.Calendar](), func(c schedule.Calendar) schedule.Calendar {
 			return ToCalendar(wire(t, FromCalendar(c)))
 		})
 	}))
 	t.Run("result", rapid.MakeCheck(func(t *rapid.T) {
-		survives(t, anyWord[orrery.Result](), func(r orrery.Result) orrery.Result {
+		survives(t, anyWord[execution.Result](), func(r execution.Result) execution.Result {
 			return ToResult(wire(t, FromResult(r)))
 		})
 	}))
@@ -199,22 +202,22 @@ func survives[T any](t *rapid.T, words *rapid.Generator[T], roundTrip func(T) T)
 
 func TestConversionsAcceptAnyMessage(t *testing.T) {
 	for name, test := range map[string]struct{ got, want any }{
-		"no job is the zero job":         {ToJob(nil), orrery.Job{}},
-		"no config is the zero config":   {ToConfig(nil), orrery.ClusterConfig{}},
-		"no result is the zero result":   {ToResult(nil), orrery.Result{}},
+		"no job is the zero job":         {ToJob(nil), job.Job{}},
+		"no config is the zero config":   {ToConfig(nil), job.ClusterConfig{}},
+		"no result is the zero result":   {ToResult(nil), execution.Result{}},
 		"no attempt is the zero attempt": {toAttempt(nil), attempt{}},
 		"the zero time is 0":             {Nanos(time.Time{}), int64(0)},
 		"an instant comes back in UTC": {
 			Time(Nanos(time.Unix(5, 6).In(time.FixedZone("", 3600)))), time.Unix(5, 6).UTC(),
 		},
-		"a job without retry carries none": {FromJob(orrery.Job{}).Retry == nil, true},
-		"an unknown enumeration stays":     {ToJob(&orrerypb.Job{Overlap: 77}).Overlap, orrery.Overlap(77)},
-		"one beyond a byte stays unknown":  {ToJob(&orrerypb.Job{Overlap: 256}).Overlap, orrery.Overlap(255)},
+		"a job without retry carries none": {FromJob(job.Job{}).Retry == nil, true},
+		"an unknown enumeration stays":     {ToJob(&orrerypb.Job{Overlap: 77}).Overlap, job.Overlap(77)},
+		"one beyond a byte stays unknown":  {ToJob(&orrerypb.Job{Overlap: 256}).Overlap, job.Overlap(255)},
 		"also in a retry": {
-			ToJob(&orrerypb.Job{Retry: &orrerypb.Retry{On: 1 << 20}}).Retry.On, orrery.RetryOn(255),
+			ToJob(&orrerypb.Job{Retry: &orrerypb.Retry{On: 1 << 20}}).Retry.On, job.RetryOn(255),
 		},
 		"and in a need": {
-			ToJob(&orrerypb.Job{Needs: []*orrerypb.Need{{On: 512}}}).Needs[0].On, orrery.NeedOn(255),
+			ToJob(&orrerypb.Job{Needs: []*orrerypb.Need{{On: 512}}}).Needs[0].On, job.NeedOn(255),
 		},
 		"a processor without config stays": {
 			len(ToJob(&orrerypb.Job{Processors: map[string]*orrerypb.Processor{"log": nil}}).Processors), 1,

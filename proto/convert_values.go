@@ -1,13 +1,14 @@
 package proto
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // FromParams converts the parameters of a job to the wire.
-func FromParams(params orrery.Params) map[string]*orrerypb.Param {
-	return mapValues(params, func(p orrery.Param) *orrerypb.Param {
+func FromParams(params job.Params) map[string]*orrerypb.Param {
+	return mapValues(params, func(p job.Param) *orrerypb.Param {
 		return &orrerypb.Param{
 			Type:     uint32(p.Type),
 			Choices:  p.Choices,
@@ -22,16 +23,16 @@ func FromParams(params orrery.Params) map[string]*orrerypb.Param {
 }
 
 // ToParams is the inverse of FromParams.
-func ToParams(w map[string]*orrerypb.Param) orrery.Params {
-	return mapValues(w, func(p *orrerypb.Param) orrery.Param {
-		param := orrery.Param{
-			Type:     orrery.ParamType(narrow(p.GetType())),
+func ToParams(w map[string]*orrerypb.Param) job.Params {
+	return mapValues(w, func(p *orrerypb.Param) job.Param {
+		param := job.Param{
+			Type:     job.ParamType(narrow(p.GetType())),
 			Choices:  p.GetChoices(),
 			From:     p.GetFrom(),
 			Secret:   p.GetSecret(),
 			About:    p.GetAbout(),
 			Position: p.GetPosition(),
-			Slash:    orrery.Slash(narrow(p.GetSlash())),
+			Slash:    job.Slash(narrow(p.GetSlash())),
 		}
 		if p != nil {
 			param.Default = p.Default
@@ -41,7 +42,7 @@ func ToParams(w map[string]*orrerypb.Param) orrery.Params {
 }
 
 // fromEach returns nil for the zero value.
-func fromEach(e orrery.Each) *orrerypb.Each {
+func fromEach(e job.Each) *orrerypb.Each {
 	if e.IsZero() {
 		return nil
 	}
@@ -54,8 +55,8 @@ func fromEach(e orrery.Each) *orrerypb.Each {
 	}
 }
 
-func toEach(w *orrerypb.Each) orrery.Each {
-	return orrery.Each{
+func toEach(w *orrerypb.Each) job.Each {
+	return job.Each{
 		Name:   w.GetName(),
 		List:   w.GetList(),
 		From:   w.GetFrom(),
@@ -77,17 +78,17 @@ func mapValues[A, B any](from map[string]A, convert func(A) B) map[string]B {
 }
 
 // FromTrigger converts a trigger to the wire.
-func FromTrigger(t orrery.Trigger) *orrerypb.JobTrigger {
+func FromTrigger(t job.Trigger) *orrerypb.JobTrigger {
 	return &orrerypb.JobTrigger{Kind: t.Kind, Options: t.Options}
 }
 
 // ToTrigger is the inverse of FromTrigger.
-func ToTrigger(w *orrerypb.JobTrigger) orrery.Trigger {
-	return orrery.Trigger{Kind: w.GetKind(), Options: w.GetOptions()}
+func ToTrigger(w *orrerypb.JobTrigger) job.Trigger {
+	return job.Trigger{Kind: w.GetKind(), Options: w.GetOptions()}
 }
 
 // FromGiven converts values to the wire. It returns nil if there are none.
-func FromGiven(g orrery.Given) *orrerypb.Values {
+func FromGiven(g job.Given) *orrerypb.Values {
 	if len(g.Values)+len(g.Sealed) == 0 {
 		return nil
 	}
@@ -95,16 +96,16 @@ func FromGiven(g orrery.Given) *orrerypb.Values {
 }
 
 // ToGiven is the inverse of FromGiven.
-func ToGiven(w *orrerypb.Values) orrery.Given {
-	return orrery.Given{Values: w.GetPlain(), Sealed: w.GetSealed()}
+func ToGiven(w *orrerypb.Values) job.Given {
+	return job.Given{Values: w.GetPlain(), Sealed: w.GetSealed()}
 }
 
 // ToParent converts the end of a parent from the wire.
-func ToParent(w *orrerypb.Parent) orrery.Parent {
-	return orrery.Parent{
+func ToParent(w *orrerypb.Parent) job.Parent {
+	return job.Parent{
 		Job:          w.GetJob(),
-		Execution:    orrery.ExecutionID(w.GetExecution()),
-		Outcome:      orrery.Outcome(narrow(w.GetOutcome())),
+		Execution:    execution.ID(w.GetExecution()),
+		Outcome:      execution.Outcome(narrow(w.GetOutcome())),
 		ExitCode:     int(w.GetExitCode()),
 		Output:       w.GetOutput(),
 		Results:      w.GetResults(),
@@ -112,7 +113,7 @@ func ToParent(w *orrerypb.Parent) orrery.Parent {
 		Cut:          w.GetCut(),
 		Sealed:       w.GetSealed().GetSealed(),
 		ItemsLeftOut: int(w.GetItemsLeftOut()),
-		NoItems:      w.GetFannedOut() && w.GetRowsDone() == 0 && w.GetOutcome() == uint32(orrery.OutcomeSucceeded),
+		NoItems:      w.GetFannedOut() && w.GetRowsDone() == 0 && w.GetOutcome() == uint32(execution.OutcomeSucceeded),
 		NoStdout:     w.GetNoStdout(),
 		Exact:        w.GetExact(),
 		MayShorten:   w.GetMayShorten(),
@@ -121,16 +122,16 @@ func ToParent(w *orrerypb.Parent) orrery.Parent {
 	}
 }
 
-func fromHanded(h *orrery.Handed) *orrerypb.Handed {
+func fromHanded(h *execution.Handed) *orrerypb.Handed {
 	if h == nil {
 		return nil
 	}
 	return &orrerypb.Handed{Output: h.Output, Stdout: h.Stdout, Cut: h.Cut, Sealed: h.Sealed, NoStdout: h.NoStdout}
 }
 
-func toHanded(w *orrerypb.Handed) *orrery.Handed {
+func toHanded(w *orrerypb.Handed) *execution.Handed {
 	if w == nil {
 		return nil
 	}
-	return &orrery.Handed{Output: w.Output, Stdout: w.Stdout, Cut: w.Cut, Sealed: w.Sealed, NoStdout: w.NoStdout}
+	return &execution.Handed{Output: w.Output, Stdout: w.Stdout, Cut: w.Cut, Sealed: w.Sealed, NoStdout: w.NoStdout}
 }

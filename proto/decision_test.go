@@ -7,7 +7,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 )
 
@@ -15,14 +16,16 @@ func TestDecisionRoundTrip(t *testing.T) {
 	instants := rapid.Custom(func(t *rapid.T) time.Time {
 		return wire.Time(rapid.Int64().Draw(t, "ns"))
 	})
-	reasons := rapid.SampledFrom([]orrery.Reason{orrery.ReasonNone, orrery.ReasonMisfire, orrery.ReasonPaused})
-	fires := rapid.Custom(func(t *rapid.T) orrery.FireTime {
-		return orrery.FireTime{Due: instants.Draw(t, "due"), CatchUp: rapid.Bool().Draw(t, "catch-up")}
+	reasons := rapid.SampledFrom(
+		[]execution.Reason{execution.ReasonNone, execution.ReasonMisfire, execution.ReasonPaused},
+	)
+	fires := rapid.Custom(func(t *rapid.T) schedule.FireTime {
+		return schedule.FireTime{Due: instants.Draw(t, "due"), CatchUp: rapid.Bool().Draw(t, "catch-up")}
 	})
 	rapid.Check(t, func(t *rapid.T) {
-		d := orrery.Decision{
+		d := schedule.Decision{
 			Due: instants.Draw(t, "head"),
-			Skipped: orrery.Span{
+			Skipped: schedule.Span{
 				From:   instants.Draw(t, "from"),
 				To:     instants.Draw(t, "to"),
 				Reason: reasons.Draw(t, "reason"),

@@ -6,7 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -19,17 +23,19 @@ const (
 )
 
 // FromCalendar converts a calendar to the wire.
-func FromCalendar(c orrery.Calendar) *orrerypb.Named {
+func FromCalendar(c schedule.Calendar) *orrerypb.Named {
 	return &orrerypb.Named{Kind: KindCalendar, Name: c.Name, Description: c.Description, Scope: c.Scope, Dates: c.Dates}
 }
 
 // ToCalendar is the inverse of FromCalendar. nil is the zero value.
-func ToCalendar(w *orrerypb.Named) orrery.Calendar {
-	return orrery.Calendar{Name: w.GetName(), Description: w.GetDescription(), Scope: w.GetScope(), Dates: w.GetDates()}
+func ToCalendar(w *orrerypb.Named) schedule.Calendar {
+	return schedule.Calendar{
+		Name: w.GetName(), Description: w.GetDescription(), Scope: w.GetScope(), Dates: w.GetDates(),
+	}
 }
 
 // FromResource converts a resource to the wire.
-func FromResource(r orrery.Resource) *orrerypb.Named {
+func FromResource(r placement.Resource) *orrerypb.Named {
 	return &orrerypb.Named{
 		Kind:        KindResource,
 		Name:        r.Name,
@@ -40,8 +46,8 @@ func FromResource(r orrery.Resource) *orrerypb.Named {
 }
 
 // ToResource is the inverse of FromResource. nil is the zero value.
-func ToResource(w *orrerypb.Named) orrery.Resource {
-	return orrery.Resource{
+func ToResource(w *orrerypb.Named) placement.Resource {
+	return placement.Resource{
 		Name:        w.GetName(),
 		Description: w.GetDescription(),
 		Capacity:    w.GetCapacity(),
@@ -50,7 +56,7 @@ func ToResource(w *orrerypb.Named) orrery.Resource {
 }
 
 // FromPause converts a pause to the wire.
-func FromPause(p orrery.Pause) *orrerypb.Named {
+func FromPause(p pause.Pause) *orrerypb.Named {
 	return &orrerypb.Named{Kind: KindPause, Name: p.Name, Description: p.Description, Pause: &orrerypb.Pause{
 		Schedule:      p.Schedule,
 		ForNs:         int64(p.For),
@@ -69,9 +75,9 @@ func FromPause(p orrery.Pause) *orrerypb.Named {
 }
 
 // ToPause is the inverse of FromPause. nil is the zero value.
-func ToPause(w *orrerypb.Named) orrery.Pause {
+func ToPause(w *orrerypb.Named) pause.Pause {
 	p := w.GetPause()
-	return orrery.Pause{
+	return pause.Pause{
 		Name:          w.GetName(),
 		Description:   w.GetDescription(),
 		Schedule:      p.GetSchedule(),
@@ -81,17 +87,17 @@ func ToPause(w *orrerypb.Named) orrery.Pause {
 		From:          Time(p.GetFromNs()),
 		Until:         Time(p.GetUntilNs()),
 		Resumed:       Time(p.GetResumedNs()),
-		ResumedMissed: orrery.Missed(narrow(p.GetResumedMissed())),
+		ResumedMissed: pause.Missed(narrow(p.GetResumedMissed())),
 		Jobs:          p.GetJobs(),
 		Scope:         p.GetScope(),
 		Members:       p.GetMembers(),
-		Missed:        orrery.Missed(narrow(p.GetMissed())),
-		Holds:         orrery.PauseHolds(narrow(p.GetHolds())),
+		Missed:        pause.Missed(narrow(p.GetMissed())),
+		Holds:         pause.Holds(narrow(p.GetHolds())),
 	}
 }
 
 // FromScope converts the definition of a scope to the wire.
-func FromScope(s orrery.Scope) *orrerypb.Named {
+func FromScope(s access.Scope) *orrerypb.Named {
 	team := &orrerypb.Scope{
 		Members:    s.Members,
 		RunAs:      s.RunAs,
@@ -120,28 +126,28 @@ func FromScope(s orrery.Scope) *orrerypb.Named {
 }
 
 // ToScope is the inverse of FromScope. nil is the zero value.
-func ToScope(w *orrerypb.Named) orrery.Scope {
+func ToScope(w *orrerypb.Named) access.Scope {
 	t := w.GetTeam()
-	s := orrery.Scope{
+	s := access.Scope{
 		Name:        w.GetName(),
 		Description: w.GetDescription(),
 		Members:     t.GetMembers(),
 		RunAs:       t.GetRunAs(),
 		Secrets:     t.GetSecrets(),
 		Notify:      t.GetNotify(),
-		NotifyWhen:  orrery.News(narrow(t.GetNotifyWhen())),
+		NotifyWhen:  job.News(narrow(t.GetNotifyWhen())),
 		OwnerEmail:  t.GetOwnerEmail(),
 	}
 	s.ReadTokens = t.GetReadTokens()
 	for _, p := range t.GetPipelines() {
 		s.Pipelines = append(s.Pipelines, ToPipeline(p))
 	}
-	s.Quotas = rekey[orrery.Quota](t.GetQuotas())
+	s.Quotas = rekey[access.Quota](t.GetQuotas())
 	for _, grant := range t.GetRoles() {
 		if s.Roles == nil {
-			s.Roles = map[orrery.Role][]string{}
+			s.Roles = map[access.Role][]string{}
 		}
-		role := orrery.Role(narrow(grant.GetRole()))
+		role := access.Role(narrow(grant.GetRole()))
 		s.Roles[role] = append(s.Roles[role], grant.GetGroup())
 	}
 	return s
@@ -159,10 +165,10 @@ func rekey[To, From ~string](from map[From]int64) (to map[To]int64) {
 }
 
 // ToRights returns the rights that grants add up to.
-func ToRights(grants []*orrerypb.Grant) orrery.Rights {
-	rights := orrery.Rights{}
+func ToRights(grants []*orrerypb.Grant) access.Rights {
+	rights := access.Rights{}
 	for _, g := range grants {
-		rights[g.GetScope()] = max(rights[g.GetScope()], orrery.Role(narrow(g.GetRole())))
+		rights[g.GetScope()] = max(rights[g.GetScope()], access.Role(narrow(g.GetRole())))
 	}
 	return rights
 }
@@ -176,12 +182,12 @@ func ScopeOf(w *orrerypb.Named) string {
 }
 
 // ToPipeline converts a pipeline of a scope.
-func ToPipeline(w *orrerypb.Pipeline) orrery.Pipeline {
-	return orrery.Pipeline{
+func ToPipeline(w *orrerypb.Pipeline) access.Pipeline {
+	return access.Pipeline{
 		Name:     w.GetName(),
 		Issuer:   w.GetIssuer(),
 		Audience: w.GetAudience(),
 		Claims:   w.GetClaims(),
-		Role:     orrery.Role(narrow(w.GetRole())),
+		Role:     access.Role(narrow(w.GetRole())),
 	}
 }

@@ -7,8 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/netsim"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -122,11 +123,11 @@ func (c *client) answered(id uint64, r *orrerypb.Response) {
 	}
 	delete(c.open, id)
 	a.stop()
-	switch orrery.Code(r.GetAnswer().GetCode()) {
-	case orrery.Unknown:
+	switch check.Code(r.GetAnswer().GetCode()) {
+	case check.Unknown:
 		c.markInDoubt(a)
 		c.retry(a, r)
-	case orrery.Unavailable:
+	case check.Unavailable:
 		c.retry(a, r)
 	default:
 		c.finish(a, r)
@@ -192,7 +193,7 @@ func (w *World) setUp() {
 		return
 	}
 	c := w.newClient(script.SetupClient, 2*time.Second)
-	c.askInOrder(w.jobs.Setup(w.scenario, func(name string, j scenario.Job) orrery.Job {
+	c.askInOrder(w.jobs.Setup(w.scenario, func(name string, j scenario.Job) job.Job {
 		return script.Definition(name, j, w.scenario.Starts)
 	}))
 }

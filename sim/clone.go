@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -83,6 +83,6 @@ func (w *World) awaitsOriginal(x *orrerypb.ExecutionRecord) bool {
 	return slices.ContainsFunc(x.GetSlots(), func(slot *orrerypb.SlotRecord) bool {
 		m := w.named[slot.GetMember()]
 		return m != nil && m.remote != nil && m.remote.displaced &&
-			m.supervisor.Run(orrery.Fence(slot.GetFence())) != nil
+			m.supervisor.Run(execution.Fence(slot.GetFence())) != nil
 	})
 }

@@ -4,8 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/instrument"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/raft"
@@ -73,7 +74,7 @@ const (
 	probeManualChainCut = "pause-cut-manual-chain"
 )
 
-var ownProbes = orrery.Probes{
+var ownProbes = instrument.Probes{
 	{Name: probeStartRefused, Component: "agent", Marks: "an agent could not store its incarnation and did not start"},
 	{Name: probeEndedItself, Component: "agent", Marks: "an agent exited by itself and was restarted"},
 	{Name: probeClockBack, Component: "clock", Marks: "the leader's wall clock was set back"},
@@ -150,9 +151,9 @@ var ownProbes = orrery.Probes{
 }
 
 // Probes returns the probes of all components, by name.
-func Probes() orrery.Probes {
+func Probes() instrument.Probes {
 	all := slices.Concat(ownProbes, actors.Probes, raft.Probes)
-	slices.SortFunc(all, func(a, b orrery.Probe) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(all, func(a, b instrument.Probe) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }
 
@@ -202,12 +203,12 @@ func (w *World) checkCommandProbes(c *promise.Commit) {
 		}
 	}
 	for _, e := range c.Events {
-		isRoutine := orrery.Outcome(e.GetOutcome()) == orrery.OutcomeSucceeded &&
-			orrery.CauseKind(e.GetCause()) == orrery.CauseScheduled
+		isRoutine := execution.Outcome(e.GetOutcome()) == execution.OutcomeSucceeded &&
+			execution.CauseKind(e.GetCause()) == execution.CauseScheduled
 		switch {
-		case e.GetKind() == store.EventMissed && orrery.Reason(e.GetReason()) == orrery.ReasonOverlap:
+		case e.GetKind() == store.EventMissed && execution.Reason(e.GetReason()) == execution.ReasonOverlap:
 			w.probe(probeDropReported)
-		case e.GetKind() == store.EventMissed && orrery.Reason(e.GetReason()) == orrery.ReasonPaused:
+		case e.GetKind() == store.EventMissed && execution.Reason(e.GetReason()) == execution.ReasonPaused:
 			x := w.storedExecution(e.GetExecution())
 			if len(x.GetParents()) > 0 && x.Subject == 0 && !x.OwnDate {
 				w.probe(probeManualChainCut)
@@ -217,8 +218,8 @@ func (w *World) checkCommandProbes(c *promise.Commit) {
 				w.probe(probeSkipMadeUp)
 			}
 		case e.GetKind() == store.EventExecutionClosed && !isRoutine,
-			e.GetKind() == store.EventSkipped && orrery.Reason(e.GetReason()) == orrery.ReasonReplaced,
-			e.GetKind() == store.EventSkipped && orrery.Reason(e.GetReason()) == orrery.ReasonResumed:
+			e.GetKind() == store.EventSkipped && execution.Reason(e.GetReason()) == execution.ReasonReplaced,
+			e.GetKind() == store.EventSkipped && execution.Reason(e.GetReason()) == execution.ReasonResumed:
 			if x := w.storedExecution(e.GetExecution()); x != nil {
 				w.checkWorkProbes(x)
 				w.checkRepeatProbes(x)
@@ -231,11 +232,11 @@ func (w *World) checkCommandProbes(c *promise.Commit) {
 // not missed. A named pause, a restore or a catch-up would be another reason.
 func (w *World) isMadeUpByHand(c *promise.Commit, skip *orrerypb.Event) bool {
 	x := w.storedExecution(skip.GetExecution())
-	if x == nil || x.Missed || x.Elsewhere || x.Pause != "" || orrery.Reason(x.Reason) == orrery.ReasonRestored {
+	if x == nil || x.Missed || x.Elsewhere || x.Pause != "" || execution.Reason(x.Reason) == execution.ReasonRestored {
 		return false
 	}
 	isCatchUp := func(e *orrerypb.Event) bool {
-		return e.GetUid() == x.Uid && orrery.CauseKind(e.GetCause()) == orrery.CauseCatchUp
+		return e.GetUid() == x.Uid && execution.CauseKind(e.GetCause()) == execution.CauseCatchUp
 	}
 	if slices.ContainsFunc(c.Events, isCatchUp) {
 		return false
@@ -243,7 +244,7 @@ func (w *World) isMadeUpByHand(c *promise.Commit, skip *orrerypb.Event) bool {
 	since := &orrerypb.ListExecutionsRequest{Job: x.JobName, FromNs: x.SkippedToNs, Looks: 10, Limit: 10}
 	answer := w.replica.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: since}})
 	return slices.ContainsFunc(answer.GetExecutions(), func(y *orrerypb.ExecutionRecord) bool {
-		return orrery.CauseKind(y.Cause) == orrery.CauseManual
+		return execution.CauseKind(y.Cause) == execution.CauseManual
 	})
 }
 
@@ -262,20 +263,20 @@ func (w *World) checkWorkProbes(x *orrerypb.ExecutionRecord) {
 	if len(x.Parents) > 1 && x.Owed {
 		w.probe(probeOwedJoin)
 	}
-	outcome := orrery.Outcome(x.GetOutcome())
+	outcome := execution.Outcome(x.GetOutcome())
 	switch {
-	case outcome == orrery.OutcomeSucceeded && x.QueuedBoot:
+	case outcome == execution.OutcomeSucceeded && x.QueuedBoot:
 		w.probe(probeBootQueued)
-	case outcome == orrery.OutcomeSucceeded && x.Completes && !x.OfMembers && !x.Marked:
+	case outcome == execution.OutcomeSucceeded && x.Completes && !x.OfMembers && !x.Marked:
 		w.probe(probeCompleted)
 	case !x.GetUndone():
-	case orrery.Reason(x.Reason) == orrery.ReasonParameters && x.Origin != 0:
+	case execution.Reason(x.Reason) == execution.ReasonParameters && x.Origin != 0:
 		w.probe(probeMisfit)
 	case x.Yields:
 		w.probe(probeDateRead)
-	case outcome == orrery.OutcomeCancelled && x.Backfill != 0:
+	case outcome == execution.OutcomeCancelled && x.Backfill != 0:
 		w.probe(probeBackfillUndone)
-	case outcome == orrery.OutcomeFailed && orrery.CauseKind(x.Cause) == orrery.CauseManual && x.Subject != 0:
+	case outcome == execution.OutcomeFailed && execution.CauseKind(x.Cause) == execution.CauseManual && x.Subject != 0:
 		failed := &orrerypb.ListBookingsRequest{Job: x.JobName, Failed: true}
 		answer := w.replica.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListBookings{ListBookings: failed}})
 		if len(answer.GetBookings()) > 0 {
@@ -286,8 +287,8 @@ func (w *World) checkWorkProbes(x *orrerypb.ExecutionRecord) {
 
 // checkRepeatProbes is like checkWorkProbes, for work that runs again or is kept from that.
 func (w *World) checkRepeatProbes(x *orrerypb.ExecutionRecord) {
-	hasSucceeded := func(slot *orrerypb.SlotRecord) bool { return slot.Outcome == uint32(orrery.OutcomeSucceeded) }
-	if x.Repairs != 0 && x.Outcome == uint32(orrery.OutcomeCancelled) && slices.ContainsFunc(x.Slots, hasSucceeded) {
+	hasSucceeded := func(slot *orrerypb.SlotRecord) bool { return slot.Outcome == uint32(execution.OutcomeSucceeded) }
+	if x.Repairs != 0 && x.Outcome == uint32(execution.OutcomeCancelled) && slices.ContainsFunc(x.Slots, hasSucceeded) {
 		w.probe(probeRepairHalfDone)
 	}
 	if slices.ContainsFunc(x.Others, func(row *orrerypb.ItemRow) bool { return row.Root != 0 }) {
@@ -305,7 +306,7 @@ func (w *World) checkRepeatProbes(x *orrerypb.ExecutionRecord) {
 		}
 	}
 	switch {
-	case orrery.Reason(x.Reason) == orrery.ReasonResumed && x.Repairs == 0:
+	case execution.Reason(x.Reason) == execution.ReasonResumed && x.Repairs == 0:
 		w.probe(probeManualSpared)
 	case x.TakenOverBy > x.Id && x.Repairs == 0:
 		w.probe(probeDueYielded)
@@ -313,11 +314,11 @@ func (w *World) checkRepeatProbes(x *orrerypb.ExecutionRecord) {
 		w.probe(probeRepairYielded)
 	case x.TakenOverBy != 0:
 		w.probe(probeCatchUpYielded)
-		if orrery.Outcome(w.storedExecution(x.TakenOverBy).GetOutcome()) == orrery.OutcomeFailed {
+		if execution.Outcome(w.storedExecution(x.TakenOverBy).GetOutcome()) == execution.OutcomeFailed {
 			w.probe(probePartlyMadeUp)
 		}
 	}
-	if x.Repairs == 0 || orrery.Outcome(x.Outcome) != orrery.OutcomeSucceeded {
+	if x.Repairs == 0 || execution.Outcome(x.Outcome) != execution.OutcomeSucceeded {
 		return
 	}
 	if x.Progress == nil && !x.Marked && w.storedExecution(x.Repairs).GetProgress() != nil {

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -54,7 +54,7 @@ func (l *modelAgent) withStrayRecord(c store.Committed) []byte {
 	if err != nil || len(entry.Commands) == 0 || entry.Term != c.Term {
 		return c.Entry // it has no effect
 	}
-	secret := &orrerypb.PutSecret{Name: strayRecord, Sealed: fmt.Append(nil, c.Index), Scope: orrery.AllScopes}
+	secret := &orrerypb.PutSecret{Name: strayRecord, Sealed: fmt.Append(nil, c.Index), Scope: access.AllScopes}
 	entry.Commands = append(entry.Commands, &orrerypb.Command{
 		AtNs: entry.Commands[len(entry.Commands)-1].AtNs,
 		Body: &orrerypb.Command_PutSecret{PutSecret: secret},

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/sim/internal/cells"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -47,7 +47,7 @@ func observe(r *Result, isEdit bool, slot uint32) (seen gate.Effect) {
 	var latest uint64
 	for _, c := range r.History.Commits {
 		for _, e := range c.Events {
-			reason := orrery.Reason(e.GetReason())
+			reason := execution.Reason(e.GetReason())
 			switch kind := e.GetKind(); {
 			case e.GetJob() != "j":
 			case kind == store.EventJobPut:
@@ -58,13 +58,13 @@ func observe(r *Result, isEdit bool, slot uint32) (seen gate.Effect) {
 			case kind == store.EventAttemptAssigned:
 				return map[bool]gate.Effect{true: gate.Passes, false: gate.Waits}[c.At < 89*time.Second]
 			case kind != store.EventSkipped && kind != store.EventExecutionClosed:
-			case reason == orrery.ReasonOverlap:
+			case reason == execution.ReasonOverlap:
 				return gate.Overlap
-			case reason == orrery.ReasonUnplaced:
+			case reason == execution.ReasonUnplaced:
 				return gate.Misfire
-			case reason == orrery.ReasonParameters:
+			case reason == execution.ReasonParameters:
 				return "fails"
-			case reason == orrery.ReasonDeleted:
+			case reason == execution.ReasonDeleted:
 				return gate.Cancelled
 			}
 		}

@@ -7,9 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/process"
@@ -46,7 +48,7 @@ func (w *World) committed(m *member, c store.Committed) {
 		if event, ok := script.StateEvents[e.GetKind()]; ok {
 			w.nemesis.trigger(event, e.GetJob(), e.GetMember())
 		}
-		if e.GetKind() == store.EventAttemptLost && orrery.Reason(e.GetReason()) == orrery.ReasonSilent {
+		if e.GetKind() == store.EventAttemptLost && execution.Reason(e.GetReason()) == execution.ReasonSilent {
 			w.lostInSilence(e)
 		}
 	}
@@ -159,10 +161,10 @@ func (w *World) processStarted(m *member, p *process.Process) {
 		Attempt:     id,
 		Fence:       fence,
 		Job:         p.Run.GetJob(),
-		UID:         orrery.UID(p.Run.GetUid()),
+		UID:         job.UID(p.Run.GetUid()),
 		Exclusive:   p.Run.GetExclusive(),
-		Date:        orrery.Date(p.Run.GetDate()),
-		Cause:       orrery.CauseKind(p.Run.GetCause()),
+		Date:        schedule.Date(p.Run.GetDate()),
+		Cause:       execution.CauseKind(p.Run.GetCause()),
 		Params:      p.Run.GetParams().GetPlain(),
 		Index:       int(p.Run.GetIndex()),
 		Total:       int(p.Run.GetTotal()),
@@ -179,7 +181,7 @@ func (w *World) processStarted(m *member, p *process.Process) {
 		note.Due = wire.Time(due).Sub(w.scenario.Starts)
 	}
 	for _, parent := range p.Run.GetParents() {
-		note.Parents = append(note.Parents, orrery.ExecutionID(parent.GetExecution()))
+		note.Parents = append(note.Parents, execution.ID(parent.GetExecution()))
 	}
 	w.history.Processes = append(w.history.Processes, note)
 	w.nemesis.trigger(scenario.Starting, p.Run.GetJob(), m.identity())
@@ -216,7 +218,7 @@ func resultText(p *process.Process) string {
 		return "with its machine"
 	case p.Result.Succeeded:
 		return "succeeded"
-	case p.Result.Reason == orrery.ReasonExit:
+	case p.Result.Reason == execution.ReasonExit:
 		return fmt.Sprintf("exit %d", p.Result.ExitCode)
 	}
 	return string(p.Result.Reason)

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/heavytest"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -177,8 +177,8 @@ func writeAndReadBack(t *testing.T, s *scenario.Scenario) *Result {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	put := script.Put(orrery.Job{
-		Notify:         orrery.Notify{AlertAfterFailures: 3, AlertAfter: time.Hour, Output: true},
+	put := script.Put(job.Job{
+		Notify:         job.Notify{AlertAfterFailures: 3, AlertAfter: time.Hour, Output: true},
 		Name:           "a",
 		Schedule:       "@manually",
 		DisplayName:    "A",

@@ -7,8 +7,8 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/instrument"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/raft"
@@ -35,7 +35,7 @@ const (
 // knobAcceptForged maps each kind of forged frame to the knob that accepts it.
 var knobAcceptForged = map[string]string{corrupt: knobAcceptCorrupt, foreign: knobAcceptForeign}
 
-var ownKnobs = orrery.Knobs{
+var ownKnobs = instrument.Knobs{
 	{
 		Name:      knobCanary,
 		Component: "simulator",
@@ -68,9 +68,9 @@ var ownKnobs = orrery.Knobs{
 
 // Knobs returns all rules that a scenario can break, by name. If two packages use the
 // same name, both rules are broken.
-func Knobs() orrery.Knobs {
+func Knobs() instrument.Knobs {
 	all := slices.Concat(ownKnobs, dropKnobs, actors.Knobs, store.Knobs, raft.Knobs)
-	slices.SortStableFunc(all, func(a, b orrery.Knob) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortStableFunc(all, func(a, b instrument.Knob) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }
 
@@ -96,12 +96,12 @@ var ignorable = map[string]protoreflect.MessageDescriptor{
 	"cluster": (&orrerypb.ClusterConfig{}).ProtoReflect().Descriptor(),
 }
 
-var ignoredKnobs = func() (knobs orrery.Knobs) {
+var ignoredKnobs = func() (knobs instrument.Knobs) {
 	for _, of := range []string{"job", "retry", "notify", "cluster"} {
 		fields := ignorable[of].Fields()
 		for i := range fields.Len() {
 			key := string(fields.Get(i).Name())
-			knobs = append(knobs, orrery.Knob{
+			knobs = append(knobs, instrument.Knob{
 				Name:      ignoredKnob(of, key),
 				Component: "Store",
 				Breaks:    "the key " + key + " of a " + of + " is ignored",
@@ -163,7 +163,7 @@ func (w *World) ignore(of string, m protoreflect.Message) {
 // dropFrom is late enough for every cluster to have a leader that has read the state.
 const dropFrom = 10 * time.Second
 
-var dropKnobs = func() (knobs orrery.Knobs) {
+var dropKnobs = func() (knobs instrument.Knobs) {
 	for _, of := range []struct{ actor, messages string }{
 		{"scheduler", "schedulerWake DueRead Proposed"},
 		{"dispatcher", "dispatcherTick finishTurn Proposed ReadyRead Happened AttemptDone Heartbeat Verified"},
@@ -174,7 +174,7 @@ var dropKnobs = func() (knobs orrery.Knobs) {
 		{"store", "ReadDue ReadReady"},
 	} {
 		for message := range strings.FieldsSeq(of.messages) {
-			knobs = append(knobs, orrery.Knob{
+			knobs = append(knobs, instrument.Knob{
 				Name: dropKnob(of.actor, message), Component: strings.ToUpper(of.actor[:1]) + of.actor[1:],
 				Breaks: "the " + of.actor + " stops receiving " + message + " after a normal start",
 			})

@@ -9,8 +9,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/netsim"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -92,7 +93,7 @@ func (l liar) othersAttempt() victim {
 	var all []victim
 	for _, x := range l.member.world.replica.Assigned(0, most) {
 		for i, slot := range x.Execution.GetSlots() {
-			if orrery.State(slot.GetState()) == orrery.StateRunning && slot.GetMember() != l.member.name {
+			if execution.State(slot.GetState()) == execution.StateRunning && slot.GetMember() != l.member.name {
 				ref := &orrerypb.AttemptRef{
 					Execution: x.Execution.GetId(),
 					Slot:      uint32(i),
@@ -129,7 +130,7 @@ func (l liar) alter(honest *orrerypb.Heartbeat, topics []scenario.Topic, other v
 // forge returns the messages that the liar may add to a heartbeat for a topic.
 func (l liar) forge(topic scenario.Topic, h *orrerypb.Heartbeat, other victim) []proto.Message {
 	result := &orrerypb.Result{Succeeded: true, Output: []byte(promise.Forged)}
-	restarted := string(orrery.ReasonRestarted)
+	restarted := string(execution.ReasonRestarted)
 	switch topic {
 	case scenario.AboutResults:
 		return []proto.Message{
@@ -171,7 +172,7 @@ func (l liar) forge(topic scenario.Topic, h *orrerypb.Heartbeat, other victim) [
 		}
 	case scenario.AboutMessages:
 		return []proto.Message{
-			&orrerypb.CancelAttempt{Term: h.Term, Attempt: other.ref, Reason: string(orrery.ReasonUser)},
+			&orrerypb.CancelAttempt{Term: h.Term, Attempt: other.ref, Reason: string(execution.ReasonUser)},
 			&orrerypb.LeaderKnown{Term: h.Term + 1, Leader: h.Member},
 			&orrerypb.Watches{Hash: 1},
 		}
@@ -187,17 +188,17 @@ func (l liar) requests(topic scenario.Topic, h *orrerypb.Heartbeat) (all []proto
 	if len(w.jobs.Names) == 0 {
 		return nil
 	}
-	job, id := w.jobs.Names[l.below(len(w.jobs.Names))], fmt.Sprintf("%s-%d", promise.Forged, len(w.history.Lies))
+	name, id := w.jobs.Names[l.below(len(w.jobs.Names))], fmt.Sprintf("%s-%d", promise.Forged, len(w.history.Lies))
 	requests := []*orrerypb.Request{
-		script.Request(scenario.Step{Verb: scenario.StepRun, Job: job}),
-		script.Request(scenario.Step{Verb: scenario.StepDelete, Job: job}),
-		{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: job}}},
+		script.Request(scenario.Step{Verb: scenario.StepRun, Job: name}),
+		script.Request(scenario.Step{Verb: scenario.StepDelete, Job: name}),
+		{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: name}}},
 	}
 	if topic == scenario.AboutBookings {
 		book := &orrerypb.BookRequest{
-			Name:      job,
-			Key:       orrery.FileKey([]byte(id)),
-			Source:    l.foreignFile(job),
+			Name:      name,
+			Key:       job.FileKey([]byte(id)),
+			Source:    l.foreignFile(name),
 			Member:    h.Member,
 			Unchecked: true,
 		}

@@ -8,9 +8,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/lineage"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -152,21 +154,21 @@ func (ls *serverLinks) record(l *link, msg proto.Message) {
 		d.Server = ls.agent.member.name
 		d.Worker = l.worker
 		d.Admission = l.admission
-		d.Job = orrery.UID(uid)
+		d.Job = job.UID(uid)
 		w.history.Disclosures = append(w.history.Disclosures, d)
 	}
 	switch m := msg.(type) {
 	case *orrerypb.RunAttempt:
 		add(m.GetUid(), promise.Disclosure{
 			Kind:    promise.AnAttempt,
-			Fence:   orrery.Fence(m.GetAttempt().GetFence()),
+			Fence:   execution.Fence(m.GetAttempt().GetFence()),
 			Inquiry: m.GetIncarnation() != l.incarnation,
 			Secrets: namesWithValues(m.GetSecrets()),
 		})
 	case *orrerypb.Watches:
 		for _, watch := range m.GetWatches() {
 			kind := promise.ABrokerTrigger
-			if watch.GetTrigger().GetKind() == orrery.TriggerFile {
+			if watch.GetTrigger().GetKind() == option.TriggerFile {
 				kind = promise.AFileTrigger
 			}
 			add(watch.GetUid(), promise.Disclosure{Kind: kind, Secrets: namesWithValues(watch.GetSecrets())})

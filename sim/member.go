@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/sim/disk"
 	"github.com/orrery-scheduler/orrery/sim/process"
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -52,12 +52,12 @@ type member struct {
 	secret        int          // of the agent, counted like World.secret
 	cluster       int          // that its attempts belong to, counted like operator.cluster
 	chance        *rand.Rand
-	startGen      int                  // counts starts and ends of agents; a change cancels a start in progress
-	starting      bool                 // an agent is starting
-	stopping      bool                 // the agent was asked to stop
-	left          bool                 // and to leave the cluster permanently
-	restartWanted bool                 // start another agent after the one that is stopping
-	processIndex  map[orrery.Fence]int // index of its processes in the history
+	startGen      int                     // counts starts and ends of agents; a change cancels a start in progress
+	starting      bool                    // an agent is starting
+	stopping      bool                    // the agent was asked to stop
+	left          bool                    // and to leave the cluster permanently
+	restartWanted bool                    // start another agent after the one that is stopping
+	processIndex  map[execution.Fence]int // index of its processes in the history
 }
 
 // gossipTags returns the tags that the member gossips: the configured ones, and those that the agent adds.
@@ -101,7 +101,7 @@ func (w *World) newMember(name string) *member {
 		name:         name,
 		tags:         map[string]string{},
 		chance:       w.stream("member/" + name),
-		processIndex: map[orrery.Fence]int{},
+		processIndex: map[execution.Fence]int{},
 	}
 	w.named[name] = m
 	m.clock = drawClock(m.chance)

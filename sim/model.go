@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/netsim"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -167,7 +167,7 @@ func (m *modelMachine) refuse(client string, body []byte) {
 	if err != nil || !ok {
 		return
 	}
-	answer := &orrerypb.Answer{Code: string(orrery.Unavailable), Text: "nobody is there"}
+	answer := &orrerypb.Answer{Code: string(check.Unavailable), Text: "nobody is there"}
 	body, err = wire.EncodeEnvelope(&orrerypb.Envelope{
 		FromMember: m.member.name, FromActor: actors.GatewayName, ToMember: client, ToActor: actors.ClientName,
 	}, &orrerypb.ClientReply{Id: request.GetId(), Response: &orrerypb.Response{Answer: answer}})

@@ -5,8 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/process"
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -211,14 +212,14 @@ func (w *World) cancelOrphans(n int) {
 	if len(w.abandoned) > n {
 		return
 	}
-	var ids []orrery.ExecutionID
+	var ids []execution.ID
 	for _, id := range w.replica.Answer(&orrerypb.Request{
 		Body: &orrerypb.Request_Count{Count: &orrerypb.CountRequest{}},
 	}).GetCount().GetOrphaned() {
-		ids = append(ids, orrery.ExecutionID(id))
+		ids = append(ids, execution.ID(id))
 	}
 	for _, x := range w.replica.Executions(ids) {
-		if x.Definition.Job.OnLost == orrery.OnLostWait && !w.awaitsOriginal(x.Execution) {
+		if x.Definition.Job.OnLost == job.OnLostWait && !w.awaitsOriginal(x.Execution) {
 			w.nemesis.user.cancelExecution(x.Execution)
 		}
 	}

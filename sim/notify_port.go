@@ -3,8 +3,8 @@ package sim
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/message"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -41,7 +41,7 @@ func (p notifyPort) Notify(n *orrerypb.Notification) {
 		hangs := now("notify-hangs")
 		w.history.Effects = append(w.history.Effects, promise.Effect{
 			Had: had, Failed: done.Err != "" || hangs,
-			At: w.now, ID: n.GetId(), Execution: orrery.ExecutionID(n.GetExecution()),
+			At: w.now, ID: n.GetId(), Execution: execution.ID(n.GetExecution()),
 			Job: n.GetJob(), Kind: n.GetKind(), Own: n.GetWebhook() != nil, Monitor: to.GetReceiver() == membersMonitor.Receiver,
 			Corrects: n.GetKind() == store.NotificationAfter && n.GetRecord().GetFormerOutcome() != 0,
 		})

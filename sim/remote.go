@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -93,18 +93,18 @@ func (w *World) followWorkers(c *promise.Commit) {
 			m.followRecord(c, e)
 		}
 		if e.GetKind() == store.EventAttemptAssigned && len(w.scenario.Remotes) > 0 {
-			w.followRunOnAll(orrery.ExecutionID(e.GetExecution()))
+			w.followRunOnAll(execution.ID(e.GetExecution()))
 		}
 	}
 }
 
 // followRunOnAll notes whom a run on all members has left out, at its first attempt.
-func (w *World) followRunOnAll(id orrery.ExecutionID) {
+func (w *World) followRunOnAll(id execution.ID) {
 	if slices.ContainsFunc(w.history.RunsOnAll, func(r promise.RunOnAll) bool { return r.Execution == id }) {
 		return
 	}
-	for _, x := range w.replica.Executions([]orrery.ExecutionID{id}) {
-		if x.Definition == nil || x.Definition.Job.Targets != orrery.TargetsAll || x.Definition.Job.FansOut() {
+	for _, x := range w.replica.Executions([]execution.ID{id}) {
+		if x.Definition == nil || x.Definition.Job.Targets != placement.TargetsAll || x.Definition.Job.FansOut() {
 			continue
 		}
 		run := promise.RunOnAll{Execution: id, Absent: x.Execution.GetAbsent()}

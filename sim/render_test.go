@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -41,7 +41,7 @@ func TestRecordsAreReadable(t *testing.T) {
 					Term:   3,
 					Wall:   time.Unix(3, 0),
 					Boot:   time.Minute,
-					Config: orrery.ClusterConfig{Zone: "UTC"},
+					Config: job.ClusterConfig{Zone: "UTC"},
 				}},
 			"       9        - 00:01:01.005 deliver m2   scheduler   LeadershipGained Term=3 Wall=00:00:03.000 Boot=1m0s Config={Zone=UTC}",
 		},

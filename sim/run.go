@@ -9,7 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/logprobe"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -224,7 +224,7 @@ func stack() string { return string(debug.Stack()) }
 // The functions below expose parts of package script.
 
 // ClusterConfig returns the cluster settings of s.
-func ClusterConfig(s *scenario.Scenario) orrery.ClusterConfig { return script.Config(s) }
+func ClusterConfig(s *scenario.Scenario) job.ClusterConfig { return script.Config(s) }
 
 // Jobs returns the jobs of s under their names in the cluster, each after its parents.
 func Jobs(s *scenario.Scenario) (all []scenario.Job) {
@@ -239,12 +239,12 @@ func Jobs(s *scenario.Scenario) (all []scenario.Job) {
 }
 
 // Definition returns a job of s as it is written to the cluster. Times count from s.Starts.
-func Definition(s *scenario.Scenario, j scenario.Job) orrery.Job {
+func Definition(s *scenario.Scenario, j scenario.Job) job.Job {
 	return script.Definition(j.Name, j, s.Starts)
 }
 
 // Deprecated: use [Definition].
-func Word(s *scenario.Scenario, j scenario.Job) orrery.Job { return Definition(s, j) }
+func Word(s *scenario.Scenario, j scenario.Job) job.Job { return Definition(s, j) }
 
 // Params returns the parameters of s for a promise.
 func Params(s *scenario.Scenario, name string) promise.Params {

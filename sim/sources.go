@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/netsim"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -148,9 +148,9 @@ func (p sourcesPort) poll(ref uint64) {
 	m := messages[s.unacked]
 	body, _ := json.Marshal(m.Values) // cannot fail for strings
 	values, err := wire.ToParams(s.trigger.GetParams()).Extract(body)
-	given := orrery.Given{Values: values}
+	given := job.Given{Values: values}
 	if err != nil {
-		given = orrery.Unfit(err)
+		given = job.Unfit(err)
 	}
 	arrived := actors.MessageArrived{Ref: ref, Key: m.Key, Source: m.Topic, Given: given}
 	if w.usesRestores { // they matter only then, and would change the traces of all other runs

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/raft"
 	"github.com/orrery-scheduler/orrery/store"
@@ -125,7 +125,7 @@ func (s *Story) world(r Record) {
 
 // killedByLease prints the end of a process if its member has lost the lease. The cluster learns of that much later.
 func (s *Story) killedByLease(r Record) {
-	process, isCutOff := strings.CutSuffix(r.What, " ended: "+string(orrery.ReasonCutOff))
+	process, isCutOff := strings.CutSuffix(r.What, " ended: "+string(execution.ReasonCutOff))
 	if !isCutOff {
 		return
 	}
@@ -185,7 +185,7 @@ func (s *Story) stepDown(r Record) {
 func (s *Story) event(r Record, e *orrerypb.Event) {
 	switch e.GetKind() {
 	case store.EventExecutionClosed:
-		s.count[orrery.Outcome(e.GetOutcome()).String()]++
+		s.count[execution.Outcome(e.GetOutcome()).String()]++
 	case store.EventAttemptLost:
 		s.attempt(r, e, "attempt lost", fmt.Sprintf("! lost on %s (%s)", e.GetMember(), e.GetReason()))
 	case store.EventAttemptResumed:
@@ -232,7 +232,7 @@ func attemptOf(job, attempt string) string { return fmt.Sprintf("%s (attempt %s)
 
 // skipped prints due times that no leader could fire. Skips required by a policy are only counted.
 func (s *Story) skipped(r Record, e *orrerypb.Event) {
-	if e.GetReason() != string(orrery.ReasonMisfire) {
+	if e.GetReason() != string(execution.ReasonMisfire) {
 		s.count[skipPrefix+e.GetReason()]++
 		return
 	}
@@ -328,10 +328,10 @@ func (s *Story) charge(x storyEvent) bool {
 // ignored.
 var counted = []struct{ kind, one, many string }{
 	{store.EventExecutionCreated, "fired", "fired"},
-	{orrery.OutcomeSucceeded.String(), "succeeded", "succeeded"},
-	{orrery.OutcomeFailed.String(), "failed", "failed"},
-	{orrery.OutcomeCancelled.String(), "cancelled", "cancelled"},
-	{orrery.OutcomeLost.String(), "lost", "lost"},
+	{execution.OutcomeSucceeded.String(), "succeeded", "succeeded"},
+	{execution.OutcomeFailed.String(), "failed", "failed"},
+	{execution.OutcomeCancelled.String(), "cancelled", "cancelled"},
+	{execution.OutcomeLost.String(), "lost", "lost"},
 	{store.EventBooked, "booked", "booked"},
 	{store.EventJobHeld, "held by a pause", "held by a pause"},
 	{store.EventWaiting, "waits for other jobs", "wait for other jobs"},

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/raft"
 	"github.com/orrery-scheduler/orrery/store"
@@ -36,12 +36,12 @@ func event(at time.Duration, e *orrerypb.Event) Record {
 // misfire is a skipped span of a job's due times, counted from the start of the world.
 func misfire(at time.Duration, job string, from, to time.Duration) Record {
 	return event(at, &orrerypb.Event{
-		Kind: store.EventSkipped, Job: job, Reason: string(orrery.ReasonMisfire),
+		Kind: store.EventSkipped, Job: job, Reason: string(execution.ReasonMisfire),
 		DueNs: monday.Add(from).UnixNano(), SkippedToNs: monday.Add(to).UnixNano(),
 	})
 }
 
-func lost(at time.Duration, job, member string, reason orrery.Reason, execution uint64) Record {
+func lost(at time.Duration, job, member string, reason execution.Reason, execution uint64) Record {
 	return event(at, &orrerypb.Event{
 		Kind:    store.EventAttemptLost,
 		Job:     job,
@@ -51,7 +51,7 @@ func lost(at time.Duration, job, member string, reason orrery.Reason, execution 
 	})
 }
 
-func skip(at time.Duration, reason orrery.Reason) Record {
+func skip(at time.Duration, reason execution.Reason) Record {
 	return event(at, &orrerypb.Event{Kind: store.EventSkipped, Job: "a", Reason: string(reason)})
 }
 
@@ -76,7 +76,7 @@ func storyOf(records ...Record) []string {
 
 func TestStory(t *testing.T) {
 	fired := event(time.Second, &orrerypb.Event{Kind: store.EventExecutionCreated})
-	closed := func(o orrery.Outcome) Record {
+	closed := func(o execution.Outcome) Record {
 		return event(time.Second, &orrerypb.Event{Kind: store.EventExecutionClosed, Outcome: uint32(o)})
 	}
 	cases := map[string]struct {
@@ -199,9 +199,9 @@ func TestStory(t *testing.T) {
 		},
 		"losses of one member for one reason": {
 			[]Record{
-				lost(time.Second, "a", "m4", orrery.ReasonSilent, 12),
-				lost(time.Second, "b", "m4", orrery.ReasonSilent, 13),
-				lost(time.Second, "c", "m5", orrery.ReasonRestarted, 14),
+				lost(time.Second, "a", "m4", execution.ReasonSilent, 12),
+				lost(time.Second, "b", "m4", execution.ReasonSilent, 13),
+				lost(time.Second, "c", "m5", execution.ReasonRestarted, 14),
 			},
 			[]string{
 				"  00:00:01.000  ! lost on m4 (silent): a (attempt 12.0.1), b (attempt 13.0.1)",
@@ -219,14 +219,14 @@ func TestStory(t *testing.T) {
 			[]Record{
 				fired,
 				fired,
-				closed(orrery.OutcomeSucceeded),
-				closed(orrery.OutcomeFailed),
-				closed(orrery.OutcomeLost),
-				closed(orrery.OutcomeCancelled),
+				closed(execution.OutcomeSucceeded),
+				closed(execution.OutcomeFailed),
+				closed(execution.OutcomeLost),
+				closed(execution.OutcomeCancelled),
 				event(time.Second, &orrerypb.Event{Kind: store.EventBackoffSet}),
-				skip(time.Second, orrery.ReasonOverlap),
-				skip(time.Second, orrery.ReasonOverlap),
-				skip(time.Second, orrery.ReasonQueueFull),
+				skip(time.Second, execution.ReasonOverlap),
+				skip(time.Second, execution.ReasonOverlap),
+				skip(time.Second, execution.ReasonQueueFull),
 				event(time.Second, &orrerypb.Event{Kind: store.EventJobPut}),
 				event(time.Second, &orrerypb.Event{Kind: store.EventAttemptAssigned}),
 			},

@@ -17,7 +17,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -76,8 +77,8 @@ type World struct {
 	probes  map[string]uint64
 	streams map[string]*rand.Rand
 
-	sources       []namedSource      // all random streams, for branching
-	retriesOfLost []orrery.AttemptID // that would follow the attempts of silent members
+	sources       []namedSource         // all random streams, for branching
+	retriesOfLost []execution.AttemptID // that would follow the attempts of silent members
 
 	swarming bool              // the seed decides the probability of each rare choice
 	rarePPM  map[string]uint32 // those probabilities, in parts per million
@@ -172,7 +173,7 @@ func newWorld(s *scenario.Scenario, seed uint64, opts Options) (*World, error) {
 
 // slowestConfig returns the settings of s, each with the longest time that a step gives it. The promises derive their
 // time limits from them.
-func slowestConfig(s *scenario.Scenario) orrery.ClusterConfig {
+func slowestConfig(s *scenario.Scenario) job.ClusterConfig {
 	c := script.Config(s)
 	for _, step := range s.Steps {
 		c.LostAfter = max(c.LostAfter, step.Cluster.LostAfter)

@@ -9,9 +9,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -31,7 +33,7 @@ func newApprovals(t *testing.T, lines ...string) approvals {
 	s := approvals{scripted(t, append([]string{"config notify_after=all"}, lines...)...), t}
 	s.edit(nil, func(j *orrerypb.Job) {
 		j.Approval = &orrerypb.ApprovalRule{}
-		j.Params = wire.FromJob(orrery.Job{Params: orrery.Params{"version": {Default: new("1")}}}).Params
+		j.Params = wire.FromJob(job.Job{Params: job.Params{"version": {Default: new("1")}}}).Params
 	})
 	return s
 }
@@ -74,7 +76,7 @@ func (s approvals) expect(id uint64, want string) {
 	x := s.record(id)
 	got := string(gate.WaitOf(x))
 	if x.Outcome != 0 {
-		got = orrery.Outcome(x.Outcome).String() + " " + x.Reason
+		got = execution.Outcome(x.Outcome).String() + " " + x.Reason
 	}
 	if got != want {
 		s.t.Errorf("execution %d: %q, want %q", id, got, want)
@@ -234,7 +236,7 @@ func TestWhoIsASecondPerson(t *testing.T) {
 	for _, who := range []*orrerypb.Author{
 		personNamed("Editor"), personNamed("marker"), personNamed("retrier"),
 		{Who: "renamed", Person: "idp#1"},
-		{Who: "anonymous", Way: WayAnonymous, Role: uint32(orrery.RoleAdmin)},
+		{Who: "anonymous", Way: WayAnonymous, Role: uint32(access.RoleAdmin)},
 	} {
 		begins(t, s.answer(who, &orrerypb.Approve{Execution: 4}), "forbidden: this run needs a second person")
 	}
@@ -296,21 +298,21 @@ func TestOnlyAnApproverMarksARejectedRunAsDone(t *testing.T) {
 func TestAnAnswerNeedsTheRoleAndATokenCountsAsItsMaker(t *testing.T) {
 	s := newApprovals(t, "put deploy scope=shop")
 	s.edit(nil, func(j *orrerypb.Job) {
-		j.Approval = &orrerypb.ApprovalRule{Role: uint32(orrery.ApproverWrite), SecondPerson: true}
+		j.Approval = &orrerypb.ApprovalRule{Role: uint32(job.ApproverWrite), SecondPerson: true}
 	})
 	s.define("other")
-	scope := orrery.Scope{Name: "shop", Roles: map[orrery.Role][]string{orrery.RoleAdmin: {"leads"}}, RunAs: []string{"shop"}}
+	scope := access.Scope{Name: "shop", Roles: map[access.Role][]string{access.RoleAdmin: {"leads"}}, RunAs: []string{"shop"}}
 	s.send(nil, writeNamed(options{}, wire.FromScope(scope), &orrerypb.WriteNamed{}))
 	lead := s.logIn("idp#1", "lead", "leads")
-	token := func(name string, role orrery.Role) *orrerypb.Author {
+	token := func(name string, role access.Role) *orrerypb.Author {
 		return s.admitBy(lead, &orrerypb.TokenRecord{Name: name, Scope: "shop", Role: uint32(role)})
 	}
-	starter, approve := token("ci", orrery.RoleRun), &orrerypb.Approve{Execution: 1}
+	starter, approve := token("ci", access.RoleRun), &orrerypb.Approve{Execution: 1}
 	s.as(starter, "run deploy")
 	begins(t, s.answer(starter, approve), "forbidden: this needs the role write")
 	s.revoke(starter)
 	begins(t, s.answer(lead, approve), "forbidden: this run needs a second person: lead has")
-	begins(t, s.answer(token("cd", orrery.RoleWrite), approve), "forbidden: this run needs a second person: lead, who")
+	begins(t, s.answer(token("cd", access.RoleWrite), approve), "forbidden: this run needs a second person: lead, who")
 	begins(t, s.answer(s.writer("stranger", "other"), approve), "not_found")
 	begins(t, s.answer(s.writer("colleague", "shop"), approve), "done")
 }

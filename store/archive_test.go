@@ -8,7 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/archive"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -109,7 +112,7 @@ func describeRows(rows []*orrerypb.ArchiveRow) string {
 		case x.Skips > 0:
 			all = append(all, fmt.Sprintf("%s %d skips", x.JobName, x.Skips))
 		default:
-			all = append(all, fmt.Sprintf("%s %d %v", x.JobName, x.Id, orrery.Outcome(x.Outcome)))
+			all = append(all, fmt.Sprintf("%s %d %v", x.JobName, x.Id, execution.Outcome(x.Outcome)))
 		}
 	}
 	return strings.Join(all, ", ")
@@ -241,7 +244,7 @@ func TestTheArchiveGetsNoSecretsAndNoJobWithoutHistory(t *testing.T) {
 	s.apply(&orrerypb.Command{
 		Body: &orrerypb.Command_PutJob{
 			PutJob: &orrerypb.PutJob{
-				Job: &orrerypb.Job{Name: "none", Schedule: "@manually", Executor: "shell", History: orrery.NoHistory},
+				Job: &orrerypb.Job{Name: "none", Schedule: "@manually", Executor: "shell", History: job.NoHistory},
 			},
 		},
 	})
@@ -265,7 +268,7 @@ func TestTheArchiveGetsNoSecretsAndNoJobWithoutHistory(t *testing.T) {
 	if values := rows[0].GetExecution().Values; len(values) != 2 || values[0].Value != "42" || values[1].Name != "pin" {
 		t.Errorf("the values are %v", values)
 	}
-	kept := s.state.Executions([]orrery.ExecutionID{2})
+	kept := s.state.Executions([]execution.ID{2})
 	if string(kept[0].Execution.Given.Sealed["pin"]) != "ciphertext" {
 		t.Error("the state has lost the value that a retry needs")
 	}
@@ -293,7 +296,7 @@ func TestTheOutboxIsListedByPagesAndRights(t *testing.T) {
 			t.Errorf("%v lists %q, want %q", list, got, want)
 		}
 	}
-	pinger := &orrerypb.Author{Who: "x", Way: WayConfiguration, Role: uint32(orrery.RolePing)}
+	pinger := &orrerypb.Author{Who: "x", Way: WayConfiguration, Role: uint32(access.RolePing)}
 	for _, audit := range []bool{false, true} {
 		if rows := s.list(pinger, &orrerypb.ListArchiveRowsRequest{Audit: audit}).ArchiveRows; len(rows) > 0 {
 			t.Errorf("a caller who may not read gets %v", rows)
@@ -335,19 +338,19 @@ func TestAnArchiveNeedsVersion7AndAnAdmin(t *testing.T) {
 	old := archiving{newScript(), t}
 	defer old.state.Close()
 	old.do(t, "raise-version 6")
-	if answer := old.set("s3://one"); orrery.Code(answer.Code) != orrery.Conflict {
+	if answer := old.set("s3://one"); check.Code(answer.Code) != check.Conflict {
 		t.Errorf("at version 6: %v", answer)
 	}
 	s := newArchiving(t)
 	set := &orrerypb.Command_SetArchive{
 		SetArchive: &orrerypb.SetArchive{Location: &orrerypb.ArchiveLocation{Url: "s3://one"}},
 	}
-	for _, role := range []orrery.Role{orrery.RoleWrite, orrery.RoleAdmin} {
+	for _, role := range []access.Role{access.RoleWrite, access.RoleAdmin} {
 		answer := s.apply(&orrerypb.Command{
 			Author: &orrerypb.Author{Who: "x", Way: WayConfiguration, Role: uint32(role)},
 			Body:   set,
 		})
-		if answer.Changed != (role == orrery.RoleAdmin) {
+		if answer.Changed != (role == access.RoleAdmin) {
 			t.Errorf("with the role %v: %v", role, answer)
 		}
 	}

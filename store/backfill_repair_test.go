@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -56,7 +56,7 @@ func playBackfills(t *testing.T, seed uint64) {
 		p.finishAtRandom(random)
 		broken := slices.DeleteFunc(p.ids(records.Executions.Prefix), func(id uint64) bool {
 			x := p.wholeExecution(id)
-			return x.Outcome == uint32(orrery.OutcomeSucceeded) || x.RepairedBy != 0 || items.OnlyAwaits(x.Progress)
+			return x.Outcome == uint32(execution.OutcomeSucceeded) || x.RepairedBy != 0 || items.OnlyAwaits(x.Progress)
 		})
 		var b *orrerypb.BackfillRecord
 		p.state.data.KV.View(func(t *kv.Tx) { b = load.Backfill(t, backfill) })

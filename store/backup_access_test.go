@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 )
 
@@ -17,16 +17,16 @@ import (
 // sites.
 func withAdmins(t *testing.T, site string, lines ...string) (*script, map[string]*orrerypb.Author) {
 	s := scripted(t, lines...)
-	deploy := orrery.Pipeline{
-		Name: "deploy", Issuer: "https://ci.test", Audience: site, Role: orrery.RoleAdmin,
+	deploy := access.Pipeline{
+		Name: "deploy", Issuer: "https://ci.test", Audience: site, Role: access.RoleAdmin,
 		Claims: map[string]string{"repository": "acme/jobs"},
 	}
 	ops, bob := site+"-ops", "bob@"+site+".test"
-	scope := orrery.Scope{
-		Name: "*", Roles: map[orrery.Role][]string{orrery.RoleAdmin: {ops, bob}}, Pipelines: []orrery.Pipeline{deploy},
+	scope := access.Scope{
+		Name: "*", Roles: map[access.Role][]string{access.RoleAdmin: {ops, bob}}, Pipelines: []access.Pipeline{deploy},
 	}
 	begins(t, s.send(nil, writeNamed(options{}, wire.FromScope(scope), &orrerypb.WriteNamed{})), "done")
-	const admin = uint32(orrery.RoleAdmin)
+	const admin = uint32(access.RoleAdmin)
 	proxy := s.admit(&orrerypb.TokenRecord{Name: "gate", Scope: "*", Role: admin, Proxy: true})
 	return s, map[string]*orrerypb.Author{
 		"token":    s.admit(&orrerypb.TokenRecord{Name: "ci", Scope: "*", Role: admin}),
@@ -38,8 +38,8 @@ func withAdmins(t *testing.T, site string, lines ...string) (*script, map[string
 
 // adminsAfter returns the kinds of the authors of a state that are admins in a restored state.
 func adminsAfter(restored, origin *script, authors map[string]*orrerypb.Author) (kinds []string) {
-	var known access.Kept
-	origin.state.data.KV.View(func(t *kv.Tx) { known = access.Keep(t, origin.state.Meta()) })
+	var known auth.Kept
+	origin.state.data.KV.View(func(t *kv.Tx) { known = auth.Keep(t, origin.state.Meta()) })
 	restored.state.data.KV.View(func(t *kv.Tx) {
 		for kind, author := range authors {
 			if known.IsAdminIn(restored.state.data.Directory(t), author, ns(restored.now)) {
@@ -87,7 +87,7 @@ func TestTheCallerOfARestoreStaysAnAdmin(t *testing.T) {
 			r.with.Caller = ours[kind]
 			got, _ = r.into("NEW", staging)
 			wantLines(t, adminsAfter(got, staging, ours), kind)
-			scope := wire.FromScope(orrery.Scope{Name: "shop", RunAs: []string{"shop"}})
+			scope := wire.FromScope(access.Scope{Name: "shop", RunAs: []string{"shop"}})
 			begins(t, got.send(ours[kind], writeNamed(options{}, scope, &orrerypb.WriteNamed{})), "done")
 			if r.locksOut {
 				t.Error("the plan says that the caller is locked out")
@@ -97,7 +97,7 @@ func TestTheCallerOfARestoreStaysAnAdmin(t *testing.T) {
 	staging.revoke(ours["login"])
 	for name, caller := range map[string]*orrerypb.Author{
 		"revoked during the upload": ours["login"],
-		"anonymous":                 {Way: WayAnonymous, Role: uint32(orrery.RoleAdmin)},
+		"anonymous":                 {Way: WayAnonymous, Role: uint32(access.RoleAdmin)},
 	} {
 		r := backUp(t, production)
 		r.with.Caller = caller

@@ -6,7 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -16,7 +17,7 @@ import (
 func withHourlyJob(t *testing.T, history int64) *script {
 	s := scripted(t)
 	job := &orrerypb.Job{
-		Name: "hourly", Schedule: "0 0 * * * *", Executor: "shell", Misfire: uint32(orrery.MisfireAll), History: history,
+		Name: "hourly", Schedule: "0 0 * * * *", Executor: "shell", Misfire: uint32(schedule.MisfireAll), History: history,
 	}
 	s.send(nil, &orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
 		Job: job, Base: &orrerypb.JobBase{}, NextNs: ns(time.Hour),
@@ -30,13 +31,13 @@ func TestARestoreRepeatsNoDueTimeOfADeletedJob(t *testing.T) {
 		then    []string
 	}{
 		"with its history":         {0, []string{"done 2 ok", "delete hourly"}},
-		"without a history":        {orrery.NoHistory, []string{"done 2 ok", "delete hourly"}},
+		"without a history":        {job.NoHistory, []string{"done 2 ok", "delete hourly"}},
 		"whose history is cleared": {0, []string{"done 2 ok", "clear hourly", "delete hourly"}},
 		"whose history has aged":   {0, []string{"done 2 ok", "delete hourly", "at 3h", "forget before=3h"}},
-		"that ends afterwards":     {orrery.NoHistory, []string{"delete hourly", "done 2 ok"}},
-		"that was disabled first":  {orrery.NoHistory, []string{"done 2 ok", "disable hourly", "at 3h10m", "delete hourly"}},
+		"that ends afterwards":     {job.NoHistory, []string{"delete hourly", "done 2 ok"}},
+		"that was disabled first":  {job.NoHistory, []string{"done 2 ok", "disable hourly", "at 3h10m", "delete hourly"}},
 		"that still runs by hand": {
-			orrery.NoHistory, []string{"done 2 ok", "run hourly", "assign 3 on=m1", "delete hourly"},
+			job.NoHistory, []string{"done 2 ok", "run hourly", "assign 3 on=m1", "delete hourly"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -57,7 +58,7 @@ func TestARestoreRepeatsNoDueTimeOfADeletedJob(t *testing.T) {
 }
 
 func TestOnlyTheLatestDeletedJobsAreRemembered(t *testing.T) {
-	s := withHourlyJob(t, orrery.NoHistory)
+	s := withHourlyJob(t, job.NoHistory)
 	s.within(func(tx *txn.Tx) {
 		for i := range uint64(txn.DeletedJobsKept) {
 			tx.KV.Put(records.DeletedJobs.Key(ns(0), 100+i), records.Number(1))

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -310,7 +310,7 @@ func TestALateArchiveUndoesNoDecisionOfAPerson(t *testing.T) {
 	onLatest(t, got, "retry #", "work # ok", "unbook charge k by=ann")
 	got.learn(t, known)
 	wantLines(t, slices.Concat(undoneWork(got), bookingsOf(got, "charge")))
-	if _, j := got.state.InForce("payroll"); j.LastOutcome != uint32(orrery.OutcomeSucceeded) {
+	if _, j := got.state.InForce("payroll"); j.LastOutcome != uint32(execution.OutcomeSucceeded) {
 		t.Errorf("the job is %v", j)
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -122,7 +122,7 @@ func bookingsOf(s *script, job string) (all []string) {
 			case b.Outcome == 0:
 				all = append(all, key+" started")
 			default:
-				all = append(all, key+" "+orrery.Outcome(b.Outcome).String())
+				all = append(all, key+" "+execution.Outcome(b.Outcome).String())
 			}
 		}
 	})

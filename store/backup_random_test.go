@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/heavytest"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -181,7 +181,7 @@ func (s *shop) unfinished() (all []*orrerypb.ExecutionRecord) {
 		for _, id := range records.AllIDs(t, records.Executions.Prefix) {
 			x := load.Execution(t, id)
 			s.keyOf[x.Root] = cmp.Or(BookingKeyOf(x), s.keyOf[x.Root])
-			if x.Outcome != uint32(orrery.OutcomeSucceeded) && x.RepairedBy == 0 {
+			if x.Outcome != uint32(execution.OutcomeSucceeded) && x.RepairedBy == 0 {
 				all = append(all, x)
 			}
 		}

@@ -7,8 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 	"github.com/orrery-scheduler/orrery/internal/restore"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -19,14 +22,14 @@ import (
 func januaryAt2(day int) time.Time { return time.Date(2026, time.January, day, 2, 0, 0, 0, time.UTC) }
 
 // payday has the due time of the payroll in January under some rules.
-var payday = map[orrery.Rules]time.Time{6: januaryAt2(30), 8: januaryAt2(31)}
+var payday = map[schedule.Rules]time.Time{6: januaryAt2(30), 8: januaryAt2(31)}
 
 // withPayrollMoved returns a cluster whose payroll has got other rules, and its backup from before.
-func withPayrollMoved(t *testing.T, from, to orrery.Rules) (*script, *restoring) {
+func withPayrollMoved(t *testing.T, from, to schedule.Rules) (*script, *restoring) {
 	s := scripted(t)
-	put := func(rules orrery.Rules, base *orrerypb.JobBase) {
-		days := orrery.Days{Except: []string{"SAT,SUN"}}
-		job := orrery.Job{Name: "pay", Schedule: "0 2 LW * *", ForDate: orrery.ForPrevious, Days: days, Rules: rules}
+	put := func(rules schedule.Rules, base *orrerypb.JobBase) {
+		days := schedule.Days{Except: []string{"SAT,SUN"}}
+		job := job.Job{Name: "pay", Schedule: "0 2 LW * *", ForDate: schedule.ForPrevious, Days: days, Rules: rules}
 		command := &orrerypb.PutJob{Job: wire.FromJob(job), Base: base, NextNs: wire.Nanos(payday[rules])}
 		s.send(nil, &orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: command}})
 	}
@@ -40,7 +43,7 @@ func withPayrollMoved(t *testing.T, from, to orrery.Rules) (*script, *restoring)
 func TestARestoreEndsAMonthUnderTheRulesThatBeganIt(t *testing.T) {
 	february := time.Date(2026, time.February, 28, 2, 0, 0, 0, time.UTC)
 	for name, c := range map[string]struct {
-		from, to orrery.Rules
+		from, to schedule.Rules
 		rebuild  bool
 		next     time.Time
 	}{
@@ -55,12 +58,12 @@ func TestARestoreEndsAMonthUnderTheRulesThatBeganIt(t *testing.T) {
 			ran := wire.Nanos(payday[c.to])
 			backup.with.Archived = restore.NewEvidence(backup.meta, nil)
 			x := &orrerypb.ExecutionRecord{
-				Id: 1, Root: 1, Uid: 1, JobName: "pay", Cause: uint32(orrery.CauseScheduled),
+				Id: 1, Root: 1, Uid: 1, JobName: "pay", Cause: uint32(execution.CauseScheduled),
 				Slots: []*orrerypb.SlotRecord{{
-					N: 1, State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeSucceeded),
-					Attempts: []*orrerypb.AttemptRecord{{N: 1, EndedNs: ran, Outcome: uint32(orrery.OutcomeSucceeded)}},
+					N: 1, State: uint32(execution.StateClosed), Outcome: uint32(execution.OutcomeSucceeded),
+					Attempts: []*orrerypb.AttemptRecord{{N: 1, EndedNs: ran, Outcome: uint32(execution.OutcomeSucceeded)}},
 				}},
-				DueNs: ran, CreatedNs: ran, Outcome: uint32(orrery.OutcomeSucceeded),
+				DueNs: ran, CreatedNs: ran, Outcome: uint32(execution.OutcomeSucceeded),
 			}
 			backup.with.Archived.Add(&orrerypb.ArchiveRow{AtNs: ran, Body: &orrerypb.ArchiveRow_Execution{Execution: x}})
 			cluster, s = "NEW", scripted(t)
@@ -76,8 +79,8 @@ func TestARestoreEndsAMonthUnderTheRulesThatBeganIt(t *testing.T) {
 
 func TestASkipFollowsARestoredSchedule(t *testing.T) {
 	s, backup := withPayrollMoved(t, 6, 8)
-	skip := orrery.Pause{
-		Name: "skip-pay", Jobs: []string{"pay"}, Missed: orrery.MissedSkip,
+	skip := pause.Pause{
+		Name: "skip-pay", Jobs: []string{"pay"}, Missed: pause.MissedSkip,
 		From: payday[8], Until: payday[8].Add(time.Second),
 	}
 	s.send(nil, writeNamed(options{}, wire.FromPause(skip), &orrerypb.WriteNamed{}))
@@ -125,7 +128,7 @@ func TestARestoreDoesNotRepeatADate(t *testing.T) {
 		t.Helper()
 		wantLines(t, append(linesWith(plan, "run job"), linesWith(plan, " pause ")...), "skip pause skip-moved has_run")
 		pauses := defs.AllJobPauses(restored.state.data.Catalog)
-		if len(pauses) != 1 || !pauses[0].From.Equal(epoch.Add(15*time.Hour)) || pauses[0].Missed != orrery.MissedSkip {
+		if len(pauses) != 1 || !pauses[0].From.Equal(epoch.Add(15*time.Hour)) || pauses[0].Missed != pause.MissedSkip {
 			t.Errorf("the pauses are %v", pauses)
 		}
 	}

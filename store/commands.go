@@ -3,16 +3,16 @@ package store
 import (
 	"cmp"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/archive"
 	"github.com/orrery-scheduler/orrery/store/internal/audit"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/backup"
 	"github.com/orrery-scheduler/orrery/store/internal/edits"
 	"github.com/orrery-scheduler/orrery/store/internal/forecast"
@@ -45,7 +45,7 @@ var commands = apply.NewTable(
 		upgrade.RaiseVersionCommand,
 		backup.LearnCommand,
 	},
-	apply.Through((*txn.Tx).AccessWriter, access.Commands...),
+	apply.Through((*txn.Tx).AccessWriter, auth.Commands...),
 	apply.Through((*txn.Tx).SecretsWriter, secrets.Commands...),
 	apply.Through(alerts.Outbox, notices.Commands...),
 	apply.Through((*txn.Tx).AuditLog, audit.Commands...),
@@ -72,7 +72,7 @@ func applyOnce(tx *txn.Tx, command *orrerypb.Command) *orrerypb.Answer {
 	if repeatable {
 		requests.Remember(&tx.Context, tx.State.Teams(), command.IssuedNs, answer)
 	}
-	if command.Author != nil && tx.Has(feature.AuditMoves) && tx.Rights.May(orrery.RoleRead, tx.Scope) {
+	if command.Author != nil && tx.Has(feature.AuditMoves) && tx.Rights.May(access.RoleRead, tx.Scope) {
 		answer.Scope = tx.Scope
 	}
 	return answer

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
@@ -16,14 +16,14 @@ func TestOnlyOneOfTwoChangesReplacesTheSameSettings(t *testing.T) {
 		RaiseVersion: &orrerypb.RaiseVersion{Version: c.s.Offers()},
 	}})
 	read := wire.FromConfig(c.s.Config())
-	set := func(zone string) orrery.Code {
+	set := func(zone string) check.Code {
 		change := &orrerypb.SetClusterConfig{Config: &orrerypb.ClusterConfig{Zone: zone}, Replaces: read}
 		answer := c.do(&orrerypb.Command{Body: &orrerypb.Command_SetClusterConfig{SetClusterConfig: change}})
-		return orrery.Code(answer.Code)
+		return check.Code(answer.Code)
 	}
 	first := set("Europe/Berlin")
 	second := set("Asia/Tokyo")
-	if zone := c.s.Config().Zone; first != "" || second != orrery.Conflict || zone != "Europe/Berlin" {
+	if zone := c.s.Config().Zone; first != "" || second != check.Conflict || zone != "Europe/Berlin" {
 		t.Errorf("the answers are %q and %q, and the zone is %s", first, second, zone)
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -18,12 +18,14 @@ import (
 
 // costing returns the result of an attempt that has used a second of CPU time.
 func costing(memory int64, succeeded bool) *orrerypb.Result {
-	return wire.FromResult(orrery.Result{Succeeded: succeeded, Cost: orrery.Cost{CPU: time.Second, Memory: memory}})
+	return wire.FromResult(
+		execution.Result{Succeeded: succeeded, Cost: execution.Cost{CPU: time.Second, Memory: memory}},
+	)
 }
 
 func expectCost(t *testing.T, what string, got *orrerypb.Cost, seconds time.Duration, memory int64) {
 	t.Helper()
-	if want := (orrery.Cost{CPU: seconds * time.Second, Memory: memory}); wire.ToCost(got) != want {
+	if want := (execution.Cost{CPU: seconds * time.Second, Memory: memory}); wire.ToCost(got) != want {
 		t.Errorf("%s has cost %+v, want %+v", what, wire.ToCost(got), want)
 	}
 }
@@ -62,7 +64,7 @@ func TestARepairHasItsOwnCost(t *testing.T) {
 }
 
 func TestTheCostOfALostAttemptCountsOnce(t *testing.T) {
-	for reason, late := range map[orrery.Reason]bool{orrery.ReasonCutOff: true, orrery.ReasonExit: false} {
+	for reason, late := range map[execution.Reason]bool{execution.ReasonCutOff: true, execution.ReasonExit: false} {
 		s := turnsScript(t, "put a", "run a", "assign 1 on=m1", "lost 1")
 		result := costing(50, false)
 		result.Reason = string(reason)

@@ -3,7 +3,7 @@ package store
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/dues"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -30,7 +30,7 @@ func (s *State) IsBurst(at time.Time) bool { return leader.IsBurst(&s.data, at) 
 
 // DueAt returns up to limit jobs that are next due exactly at the given instant, ordered by uid. Only uids greater than
 // after are returned.
-func (s *State) DueAt(at time.Time, after orrery.UID, limit int) (due []DueJob) {
+func (s *State) DueAt(at time.Time, after job.UID, limit int) (due []DueJob) {
 	return leader.DueAt(&s.data, at, after, limit)
 }
 
@@ -56,7 +56,7 @@ type NextDue = leader.NextDue
 // jobs with uids greater than after. It returns the jobs that have or should have a next due time, that a pause holds,
 // or that have decided a due time which is still in the future. last is the value of after for the next page, or 0 at
 // the end.
-func (s *State) NextDues(after orrery.UID, limit int) (found []NextDue, last orrery.UID) {
+func (s *State) NextDues(after job.UID, limit int) (found []NextDue, last job.UID) {
 	return leader.NextDues(&s.data, after, limit)
 }
 
@@ -88,7 +88,7 @@ func EarlyRuns(j *orrerypb.JobState, now time.Time) (first, last time.Time) {
 func RanEarly(j *orrerypb.JobState, due int64) bool { return facts.RanEarly(j, due) }
 
 // PlanRerun returns the command that repeats a job's [EarlyRuns]. Of the due times that have already passed at now, the
-// command runs at most the latest [orrery.MaxFires]. PlanRerun fails if the job's schedule cannot be parsed.
+// command runs at most the latest [schedule.MaxFires]. PlanRerun fails if the job's schedule cannot be parsed.
 func PlanRerun(def *Definition, j *orrerypb.JobState, now time.Time) (*orrerypb.RerunEarly, error) {
 	return starts.PlanRerun(def, j, now)
 }

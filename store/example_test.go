@@ -6,7 +6,9 @@ import (
 	"log"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -35,7 +37,7 @@ func ExampleState_Apply() {
 	}
 
 	midnight := time.Date(2026, 5, 4, 0, 0, 0, 0, time.UTC)
-	job := orrery.Job{Name: "backup", Schedule: "@daily", Executor: orrery.ExecutorShell}
+	job := job.Job{Name: "backup", Schedule: "@daily", Executor: option.ExecutorShell}
 	apply(midnight.Add(-time.Hour), &orrerypb.Command{Body: &orrerypb.Command_PutJob{
 		PutJob: &orrerypb.PutJob{Job: wire.FromJob(job), NextNs: wire.Nanos(midnight)},
 	}})
@@ -43,7 +45,7 @@ func ExampleState_Apply() {
 	due, _ := state.Due(midnight, 10)
 	fire := &orrerypb.Fire{}
 	for _, j := range due {
-		decision := orrery.Decide(j.Schedule, j.Job.MisfirePolicy(state.Config()), j.Head, midnight)
+		decision := schedule.Decide(j.Schedule, j.Job.MisfirePolicy(state.Config()), j.Head, midnight)
 		fire.Items = append(fire.Items, &orrerypb.FireItem{
 			Uid: j.Record.Uid, Version: j.Record.Version, Decision: wire.FromDecision(decision),
 			Members: []*orrerypb.Place{{Member: "node1", Incarnation: 1}},
@@ -91,7 +93,7 @@ func snapshotWith(names ...string) *bytes.Buffer {
 	defer state.Close()
 	entry := &orrerypb.Entry{Term: 1}
 	for _, name := range names {
-		job := wire.FromJob(orrery.Job{Name: name, Schedule: "@manually", Executor: orrery.ExecutorShell})
+		job := wire.FromJob(job.Job{Name: name, Schedule: "@manually", Executor: option.ExecutorShell})
 		entry.Commands = append(entry.Commands, &orrerypb.Command{
 			Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: job}},
 		})

@@ -1,7 +1,7 @@
 package store
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -19,14 +19,14 @@ type SomeSlots = leader.SomeSlots
 
 // Executions returns the executions with the given ids, open or closed, with all their slots. It omits executions that
 // are no longer kept.
-func (s *State) Executions(ids []orrery.ExecutionID) (found []JobExecution) {
+func (s *State) Executions(ids []execution.ID) (found []JobExecution) {
 	return leader.Executions(&s.data, ids)
 }
 
 // ExecutionsWith is like [State.Executions], but its cost does not grow with the number of items. If an execution
 // stores its slots in separate records, as a fan-out does, only slot 0 and the slot numbers listed in slots are read.
 // Use [JobExecution.Slots] to visit them.
-func (s *State) ExecutionsWith(ids []orrery.ExecutionID, slots map[orrery.ExecutionID][]int) (found []JobExecution) {
+func (s *State) ExecutionsWith(ids []execution.ID, slots map[execution.ID][]int) (found []JobExecution) {
 	return leader.ExecutionsWith(&s.data, ids, slots)
 }
 
@@ -35,7 +35,7 @@ func (s *State) ExecutionsWith(ids []orrery.ExecutionID, slots map[orrery.Execut
 type Turn = index.Turn
 
 // TurnOf returns the turn of an execution, given the Rank in its record and its id.
-func TurnOf(rank uint32, id orrery.ExecutionID) Turn { return index.TurnOf(rank, id) }
+func TurnOf(rank uint32, id execution.ID) Turn { return index.TurnOf(rank, id) }
 
 // LastTurn returns a turn that comes after the turn of every execution with the given priority.
 func LastTurn(priority int) Turn { return index.LastTurn(priority) }
@@ -48,14 +48,14 @@ func (s *State) Waiting(after Turn, limit int) []JobExecution {
 
 // Ready is like [State.Waiting], but begins behind the execution with the id after. If that execution is no longer
 // kept, Ready begins with the first waiting execution.
-func (s *State) Ready(after orrery.ExecutionID, limit int) []JobExecution {
+func (s *State) Ready(after execution.ID, limit int) []JobExecution {
 	return leader.Ready(&s.data, after, limit)
 }
 
 // Lined returns up to limit executions that are in line for resources: they use resources, and have no members yet.
 // They are ordered by id, and have ids greater than after. [State.Waiting] omits these executions, so that they do not
 // delay executions that need no resources.
-func (s *State) Lined(after orrery.ExecutionID, limit int) []JobExecution {
+func (s *State) Lined(after execution.ID, limit int) []JobExecution {
 	return leader.Lined(&s.data, after, limit)
 }
 
@@ -67,7 +67,7 @@ func UsesResources(x *orrerypb.ExecutionRecord, def *Definition) bool {
 
 // Assigned returns up to limit executions that have a running attempt, or an item or member whose turn has come. They
 // are ordered by id, and have ids greater than after.
-func (s *State) Assigned(after orrery.ExecutionID, limit int) []JobExecution {
+func (s *State) Assigned(after execution.ID, limit int) []JobExecution {
 	return leader.Assigned(&s.data, after, limit)
 }
 
@@ -92,7 +92,7 @@ func CurrentParents(
 	return chains.CurrentParents(parents, needed, uidOf)
 }
 
-// ReasonOver is an older name of [orrery.ReasonOver].
+// ReasonOver is an older name of [execution.ReasonOver].
 //
-// Deprecated: Use [orrery.ReasonOver].
-const ReasonOver = orrery.ReasonOver
+// Deprecated: Use [execution.ReasonOver].
+const ReasonOver = execution.ReasonOver

@@ -9,7 +9,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -36,7 +37,7 @@ func (s *script) runAll(lines ...string) {
 }
 
 func (s *script) wholeExecution(id uint64) *orrerypb.ExecutionRecord {
-	return s.state.Executions([]orrery.ExecutionID{orrery.ExecutionID(id)})[0].Execution
+	return s.state.Executions([]execution.ID{execution.ID(id)})[0].Execution
 }
 
 // workSlot assigns the n-th attempt of a slot, unless it is the first of all, and ends it.
@@ -115,9 +116,9 @@ func TestTheEndOfAnItemWritesNoOther(t *testing.T) {
 
 func TestTheRecordOfARunIsBounded(t *testing.T) {
 	s := turnsScript(t, "put a shards=1024 retries=2", "put b needs=a", "run a")
-	long := bytes.Repeat([]byte("x"), orrery.MaxChainOutput)
-	for i := range orrery.MaxItems {
-		if i == orrery.MaxItems-1 {
+	long := bytes.Repeat([]byte("x"), execution.MaxChainOutput)
+	for i := range job.MaxItems {
+		if i == job.MaxItems-1 {
 			if size := proto.Size(s.wholeExecution(1)); size > wire.MaxMessage/2 {
 				t.Errorf("the open execution has %d bytes", size)
 			}
@@ -132,7 +133,7 @@ func TestTheRecordOfARunIsBounded(t *testing.T) {
 		}
 	}
 	x := s.wholeExecution(1)
-	if size := proto.Size(x); size > wire.MaxMessage/2 || x.Progress.Succeeded != orrery.MaxItems {
+	if size := proto.Size(x); size > wire.MaxMessage/2 || x.Progress.Succeeded != job.MaxItems {
 		t.Errorf("the execution has %d bytes and %v", size, x.Progress)
 	}
 	last := facts.LastAttempt(x.Slots[1000])
@@ -140,13 +141,13 @@ func TestTheRecordOfARunIsBounded(t *testing.T) {
 		t.Errorf("a late slot is %v", x.Slots[1000])
 	}
 	p := s.state.Outbox(1)[0].Parents[0]
-	if len(p.LeftOut) != orrery.MaxItems-2 || wire.ToParent(p).ItemsLeftOut != len(p.LeftOut) {
+	if len(p.LeftOut) != job.MaxItems-2 || wire.ToParent(p).ItemsLeftOut != len(p.LeftOut) {
 		t.Errorf("the next job lacks the results of %d items, want all but two", len(p.LeftOut))
 	}
 	list := s.state.Answer(&orrerypb.Request{
 		Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{}},
 	})
-	if size := proto.Size(list); size > 1<<10 || list.Executions[0].Progress.Slots != orrery.MaxItems {
+	if size := proto.Size(list); size > 1<<10 || list.Executions[0].Progress.Slots != job.MaxItems {
 		t.Errorf("a list has %d bytes", size)
 	}
 }

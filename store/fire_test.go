@@ -5,13 +5,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // machines is a script with @reboot jobs.
-func machines(t *testing.T, jobs ...orrery.Job) *script {
+func machines(t *testing.T, jobs ...job.Job) *script {
 	s := newScript()
 	t.Cleanup(func() { _ = s.state.Close() })
 	s.run("raise-version 3")
@@ -29,8 +29,8 @@ func machines(t *testing.T, jobs ...orrery.Job) *script {
 
 func TestBootRunsJobsOnceOnItsMember(t *testing.T) {
 	s := machines(t,
-		orrery.Job{Name: "a", Schedule: "@reboot"},
-		orrery.Job{Name: "b", Schedule: "@reboot", Overlap: orrery.OverlapSkip},
+		job.Job{Name: "a", Schedule: "@reboot"},
+		job.Job{Name: "b", Schedule: "@reboot", Overlap: job.OverlapSkip},
 	)
 	got := s.run("boot m1 one a b")
 	if !strings.Contains(got, "a 1.0.1 fence 1 on m1") || !strings.Contains(got, "b 2.0.1 fence 2 on m1") {
@@ -49,7 +49,7 @@ func TestBootRunsJobsOnceOnItsMember(t *testing.T) {
 }
 
 func TestBootRequiresCurrentJobs(t *testing.T) {
-	s := machines(t, orrery.Job{Name: "a", Schedule: "@reboot"})
+	s := machines(t, job.Job{Name: "a", Schedule: "@reboot"})
 	s.run("disable a")
 	if got := s.run("boot m1 one a"); !strings.HasPrefix(got, "unavailable: ") {
 		t.Errorf("with a job that was turned off: %s", got)
@@ -62,9 +62,9 @@ func TestBootRequiresCurrentJobs(t *testing.T) {
 
 func TestNewStarts(t *testing.T) {
 	s := machines(t,
-		orrery.Job{Name: "a", Schedule: " @reboot"},
-		orrery.Job{Name: "b", Schedule: "@every 1h"},
-		orrery.Job{Name: "c", Schedule: "@reboot", Disabled: true},
+		job.Job{Name: "a", Schedule: " @reboot"},
+		job.Job{Name: "b", Schedule: "@every 1h"},
+		job.Job{Name: "c", Schedule: "@reboot", Disabled: true},
 	)
 	s.run("boot m1 one")
 	s.run("boot m3 one")

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
@@ -302,7 +302,7 @@ func TestFormerVersionsAreKept(t *testing.T) {
 		t.Error(err)
 	}
 	r := s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: "a"}}})
-	if orrery.Code(r.GetAnswer().GetCode()) != orrery.NotFound {
+	if check.Code(r.GetAnswer().GetCode()) != check.NotFound {
 		t.Errorf("the deleted job is %v", r)
 	}
 }

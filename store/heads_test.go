@@ -3,7 +3,7 @@ package store
 import (
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -14,9 +14,9 @@ func TestARequestDuringARecomputationOfDueTimesIsNotOverwritten(t *testing.T) {
 	begun := s.state.Meta().HeadsWanted
 	s.do(t, "at 1h", "put b next=2h", "set-clock by=-59m", "at 1m")
 	completes := func(of uint64) bool {
-		move := &orrerypb.MoveDue{Zones: orrery.ZoneRelease(), ZoneSet: of}
+		move := &orrerypb.MoveDue{Zones: schedule.ZoneRelease(), ZoneSet: of}
 		s.send(nil, &orrerypb.Command{Body: &orrerypb.Command_MoveDue{MoveDue: move}})
-		return s.state.FollowsZones(orrery.ZoneRelease())
+		return s.state.FollowsZones(schedule.ZoneRelease())
 	}
 	if begun == 0 || completes(begun) {
 		t.Error("the recomputation that began before the second step has completed")

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -37,7 +37,7 @@ func TestSilence(t *testing.T) {
 	s := openState(t)
 	defer s.Close()
 	set := func(at, lostAfter time.Duration) {
-		config := wire.FromConfig(orrery.ClusterConfig{LostAfter: lostAfter, MaxClockSkew: time.Second})
+		config := wire.FromConfig(job.ClusterConfig{LostAfter: lostAfter, MaxClockSkew: time.Second})
 		s.Apply(s.Index()+1, 1, &orrerypb.Entry{Term: 1, Commands: []*orrerypb.Command{{
 			AtNs: epoch.Add(at).UnixNano(),
 			Body: &orrerypb.Command_SetClusterConfig{SetClusterConfig: &orrerypb.SetClusterConfig{Config: config}},

@@ -6,13 +6,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // BenchmarkItemsDoneElsewhere measures the entries that close a second chain, which has done all the items that a first
 // chain has left. The figures are for one item, so they should not grow with the list.
 func BenchmarkItemsDoneElsewhere(b *testing.B) {
-	for _, n := range []int{orrery.MaxItems / 8, orrery.MaxItems} {
+	for _, n := range []int{job.MaxItems / 8, job.MaxItems} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			var parent, child time.Duration
 			for b.Loop() {

@@ -1,7 +1,7 @@
 package store
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/edits"
@@ -14,7 +14,7 @@ import (
 type Definition = defs.Definition
 
 // Define parses the version of a job in a record, and computes its schedule under the given cluster settings.
-func Define(record *orrerypb.JobRecord, c orrery.ClusterConfig) *Definition {
+func Define(record *orrerypb.JobRecord, c job.ClusterConfig) *Definition {
 	return defs.Define(record, c)
 }
 

@@ -5,10 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -25,7 +24,7 @@ func leavesWorkUndone(t *testing.T, end func(*txn.Tx, *txn.Execution)) (does boo
 		x.Owed = true
 		x.Subject = 1
 		end(tx, x)
-		life.Close(tx, x, orrery.Outcome(x.Outcome), orrery.Reason(x.Reason))
+		life.Close(tx, x, execution.Outcome(x.Outcome), execution.Reason(x.Reason))
 		does = j.Undone > 0
 		tx.Flush()
 	})
@@ -33,12 +32,14 @@ func leavesWorkUndone(t *testing.T, end func(*txn.Tx, *txn.Execution)) (does boo
 }
 
 func TestOnlyKnownReasonsLetWorkGo(t *testing.T) {
-	letGo := []orrery.Reason{
-		orrery.ReasonUser, orrery.ReasonRejected, orrery.ReasonPaused, orrery.ReasonDeleted, orrery.ReasonResumed,
+	letGo := []execution.Reason{
+		execution.ReasonUser,
+		execution.ReasonRejected, execution.ReasonPaused, execution.ReasonDeleted,
+		execution.ReasonResumed,
 	}
-	for _, reason := range append([]orrery.Reason{"not yet invented"}, execution.Reasons...) {
+	for _, reason := range append([]execution.Reason{"not yet invented"}, execution.Reasons...) {
 		isUndone := leavesWorkUndone(t, func(_ *txn.Tx, x *txn.Execution) {
-			x.Outcome = uint32(orrery.OutcomeSkipped)
+			x.Outcome = uint32(execution.OutcomeSkipped)
 			x.Reason = string(reason)
 		})
 		if isUndone == slices.Contains(letGo, reason) {
@@ -51,8 +52,8 @@ func TestAWorkerIsMissedOnlyAfterItsExpectedAbsence(t *testing.T) {
 	for away, want := range map[time.Duration]bool{time.Minute: false, 2 * time.Hour: true} {
 		isUndone := leavesWorkUndone(t, func(tx *txn.Tx, x *txn.Execution) {
 			since := tx.At - int64(away)
-			access.PutWorker(tx.KV, &orrerypb.WorkerRecord{Name: "w1", AwayUpToNs: int64(time.Hour), AwaySinceNs: since})
-			x.Outcome = uint32(orrery.OutcomeSucceeded)
+			auth.PutWorker(tx.KV, &orrerypb.WorkerRecord{Name: "w1", AwayUpToNs: int64(time.Hour), AwaySinceNs: since})
+			x.Outcome = uint32(execution.OutcomeSucceeded)
 			x.Lacking = []*orrerypb.Item{{Text: "w1"}}
 		})
 		if isUndone != want {

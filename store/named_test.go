@@ -6,7 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/backup"
@@ -55,7 +56,7 @@ func TestNamedVersionsAreBounded(t *testing.T) {
 
 func TestNamedDefinitionsAreBoundedAndPaged(t *testing.T) {
 	s := scripted(t)
-	for i := range orrery.MaxCalendars {
+	for i := range schedule.MaxCalendars {
 		s.run(fmt.Sprintf("calendar c%04d %s", i, strings.Repeat(" 2027-01-01", 100)))
 	}
 	for line, want := range map[string]string{
@@ -71,12 +72,12 @@ func TestNamedDefinitionsAreBoundedAndPaged(t *testing.T) {
 	rest := listNamed(s.state, &orrerypb.ListNamedRequest{
 		After: "calendar/" + first.Named[len(first.Named)-1].Record.Named.Name,
 	})
-	if !first.Cut || rest.Cut || len(first.Named)+len(rest.Named) != orrery.MaxCalendars+1 {
+	if !first.Cut || rest.Cut || len(first.Named)+len(rest.Named) != schedule.MaxCalendars+1 {
 		t.Errorf("pages of %d (cut: %t) and %d (cut: %t)", len(first.Named), first.Cut, len(rest.Named), rest.Cut)
 	}
-	for code, req := range map[orrery.Code]*orrerypb.ListNamedRequest{
-		orrery.NotFound: {Kind: wire.KindPause, Name: "c0000"},
-		orrery.Invalid:  {Kind: "job"},
+	for code, req := range map[check.Code]*orrerypb.ListNamedRequest{
+		check.NotFound: {Kind: wire.KindPause, Name: "c0000"},
+		check.Invalid:  {Kind: "job"},
 	} {
 		if got := listNamed(s.state, req).Answer; got.Code != string(code) {
 			t.Errorf("%v: %v, want %s", req, got, code)

@@ -3,8 +3,8 @@ package store
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/concerns"
@@ -34,7 +34,7 @@ func (s *State) Notifications(after uint64, limit int) (notes []*orrerypb.Notifi
 
 // TroubleOf returns the kinds of problems that a job has had since it last recovered, including failures from before
 // version 5.
-func TroubleOf(j *orrerypb.JobState) orrery.News { return facts.TroubleOf(j) }
+func TroubleOf(j *orrerypb.JobState) job.News { return facts.TroubleOf(j) }
 
 // ConcernOf returns a concern of the given kind about a job, for a problem that still exists at now. Only the fields
 // that all kinds share are set, and the job itself is named as the cause (Culprit).

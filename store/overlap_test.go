@@ -5,7 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -18,45 +19,45 @@ import (
 // unplaced ten seconds later.
 func TestUnplacedFollowsMisfirePolicy(t *testing.T) {
 	tests := map[string]struct {
-		job  orrery.Job
+		job  job.Job
 		want string // the executions in the end
 	}{
-		"once: the latest waits on": {orrery.Job{Misfire: orrery.MisfireOnce}, `
+		"once: the latest waits on": {job.Job{Misfire: schedule.MisfireOnce}, `
 			1 job v1 catch_up due 10s closed skipped (unplaced) because of 2
 			2 job v1 catch_up due 20s closed skipped (unplaced) because of 3
 			3 job v1 catch_up due 30s closed skipped (unplaced) because of 4
 			4 job v1 catch_up due 40s queued ready (unplaced)`},
-		"skip: none does": {orrery.Job{Misfire: orrery.MisfireSkip}, `
+		"skip: none does": {job.Job{Misfire: schedule.MisfireSkip}, `
 			1 job v1 scheduled due 10s closed skipped (unplaced)
 			2 job v1 scheduled due 20s closed skipped (unplaced)
 			3 job v1 scheduled due 30s closed skipped (unplaced)
 			4 job v1 scheduled due 40s closed skipped (unplaced)`},
-		"all: they do, one after the other": {orrery.Job{Misfire: orrery.MisfireAll}, `
+		"all: they do, one after the other": {job.Job{Misfire: schedule.MisfireAll}, `
 			1 job v1 catch_up due 10s queued ready (unplaced)
 			2 job v1 catch_up due 20s queued
 			3 job v1 catch_up due 30s queued
 			4 job v1 catch_up due 40s queued`},
-		"all: no more than the policy lets": {orrery.Job{Misfire: orrery.MisfireAll, MisfireMax: 2}, `
+		"all: no more than the policy lets": {job.Job{Misfire: schedule.MisfireAll, MisfireMax: 2}, `
 			1 job v1 catch_up due 10s closed skipped (unplaced) because of 3
 			2 job v1 catch_up due 20s closed skipped (unplaced) because of 4
 			3 job v1 catch_up due 30s queued ready (unplaced)
 			4 job v1 catch_up due 40s queued`},
-		"all: none that is too old": {orrery.Job{Misfire: orrery.MisfireAll, MisfireWindow: 20 * time.Second}, `
+		"all: none that is too old": {job.Job{Misfire: schedule.MisfireAll, MisfireWindow: 20 * time.Second}, `
 			1 job v1 catch_up due 10s closed skipped (unplaced)
 			2 job v1 catch_up due 20s closed skipped (unplaced)
 			3 job v1 catch_up due 30s queued ready (unplaced)
 			4 job v1 catch_up due 40s queued`},
-		"overlap skip: all wait behind the first": {orrery.Job{Misfire: orrery.MisfireAll, Overlap: orrery.OverlapSkip}, `
+		"overlap skip: all wait behind the first": {job.Job{Misfire: schedule.MisfireAll, Overlap: job.OverlapSkip}, `
 			1 job v1 catch_up due 10s queued ready (unplaced)
 			2 job v1 catch_up due 20s queued
 			3 job v1 catch_up due 30s queued
 			4 job v1 catch_up due 40s queued`},
-		"overlap replace: the newest takes its place": {orrery.Job{Overlap: orrery.OverlapReplace}, `
+		"overlap replace: the newest takes its place": {job.Job{Overlap: job.OverlapReplace}, `
 			1 job v1 catch_up due 10s closed cancelled (replaced)
 			2 job v1 catch_up due 20s closed cancelled (replaced)
 			3 job v1 catch_up due 30s closed cancelled (replaced)
 			4 job v1 catch_up due 40s queued ready (unplaced)`},
-		"max parallel": {orrery.Job{MaxParallel: 1}, `
+		"max parallel": {job.Job{MaxParallel: 1}, `
 			1 job v1 catch_up due 10s closed skipped (unplaced) because of 2
 			2 job v1 catch_up due 20s closed skipped (unplaced) because of 3
 			3 job v1 catch_up due 30s closed skipped (unplaced) because of 4
@@ -91,7 +92,7 @@ func TestUnplacedFollowsMisfirePolicy(t *testing.T) {
 
 // The job is listed as unplaced between due times too, until it runs.
 func TestAJobIsUnplacedUntilItRuns(t *testing.T) {
-	s := waiting(t, orrery.Job{Schedule: "@every 10s", Misfire: orrery.MisfireSkip})
+	s := waiting(t, job.Job{Schedule: "@every 10s", Misfire: schedule.MisfireSkip})
 	for _, step := range []struct {
 		line string
 		want bool
@@ -115,7 +116,7 @@ func (s *script) listedAsUnplaced() bool {
 }
 
 // waiting is a script with a job that is due first at 10s.
-func waiting(t *testing.T, job orrery.Job) *script {
+func waiting(t *testing.T, job job.Job) *script {
 	s := newScript()
 	t.Cleanup(func() { _ = s.state.Close() })
 	s.run("raise-version 3")
@@ -132,7 +133,7 @@ func waiting(t *testing.T, job orrery.Job) *script {
 
 // When the window ends, it is skipped together with older ones, and the next one takes its turn.
 func TestUnplacedWaitsForMisfireWindow(t *testing.T) {
-	s := waiting(t, orrery.Job{Schedule: "@manually", Misfire: orrery.MisfireAll, MisfireWindow: time.Minute})
+	s := waiting(t, job.Job{Schedule: "@manually", Misfire: schedule.MisfireAll, MisfireWindow: time.Minute})
 	for _, line := range []string{
 		"at 40s",
 		"fire job fires=10s,15s,40s next=10h",
@@ -158,8 +159,8 @@ func TestUnplacedWaitsForMisfireWindow(t *testing.T) {
 
 // The grace of @after decides how long it waits, not the job's misfire policy or window.
 func TestUnplacedWaitsForScheduleGrace(t *testing.T) {
-	for _, policy := range []orrery.Misfire{orrery.MisfireOnce, orrery.MisfireSkip} {
-		s := waiting(t, orrery.Job{Schedule: "@after 2026-01-01T00:00:10Z <PT1M", Misfire: policy})
+	for _, policy := range []schedule.Misfire{schedule.MisfireOnce, schedule.MisfireSkip} {
+		s := waiting(t, job.Job{Schedule: "@after 2026-01-01T00:00:10Z <PT1M", Misfire: policy})
 		for _, step := range []struct{ at, want string }{
 			{"20s", "1 job v1 catch_up due 10s queued ready (unplaced)\n"},
 			{"70s", "1 job v1 catch_up due 10s queued ready (unplaced)\n"},
@@ -179,7 +180,7 @@ func TestUnplacedWaitsForScheduleGrace(t *testing.T) {
 
 // The order of the leader's reports does not matter.
 func TestTheLatestOfMissedDueTimesWaits(t *testing.T) {
-	s := waiting(t, orrery.Job{Schedule: "@every 10s"})
+	s := waiting(t, job.Job{Schedule: "@every 10s"})
 	for _, line := range []string{
 		"at 30s", "fire job fires=10s next=20s", "fire job fires=20s next=40s", "assign 2", "assign 1",
 	} {
@@ -194,7 +195,7 @@ func TestTheLatestOfMissedDueTimesWaits(t *testing.T) {
 
 // A due time reads its blockers up to the first that has a member, and never the queue behind them.
 func TestAdmissionDoesNotScanTheQueue(t *testing.T) {
-	s := waiting(t, orrery.Job{Schedule: "@every 10s", Overlap: orrery.OverlapQueue, QueueLimit: 100})
+	s := waiting(t, job.Job{Schedule: "@every 10s", Overlap: job.OverlapQueue, QueueLimit: 100})
 	for range 50 {
 		s.run("run job")
 	}

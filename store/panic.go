@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -53,7 +53,7 @@ func (s *State) executeWithoutFaults(commands []*orrerypb.Command, f *fault) ([]
 			failed := parts[i]
 			smaller := split(failed)
 			if smaller == nil {
-				answers[failed.of] = apply.Refuse(orrery.Internal, "the command hit a bug and had no effect: %s",
+				answers[failed.of] = apply.Refuse(check.Internal, "the command hit a bug and had no effect: %s",
 					f.reason)
 				faults = append(faults, s.panicEvent(failed.command, f.reason))
 			}

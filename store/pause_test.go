@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -52,8 +52,8 @@ func TestASkipMovesWithItsJobToAnotherScope(t *testing.T) {
 	s := shopAndData(t, "put a scope=shop")
 	want := map[string]string{"skip-a": "data", "disable-a": "data", "freeze": "shop"}
 	for name := range want {
-		p := orrery.Pause{
-			Name: name, Jobs: []string{"a"}, Scope: "shop", Missed: orrery.MissedSkip,
+		p := pause.Pause{
+			Name: name, Jobs: []string{"a"}, Scope: "shop", Missed: pause.MissedSkip,
 			From: epoch.Add(time.Hour), Until: epoch.Add(2 * time.Hour),
 		}
 		begins(t, s.send(nil, writeNamed(options{}, wire.FromPause(p), &orrerypb.WriteNamed{})), "done")

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 )
@@ -113,9 +113,9 @@ func TestTheLatestLoginDecides(t *testing.T) {
 
 func TestANamesakeDisplacesNoLogin(t *testing.T) {
 	s := scripted(t, "put a scope=shop")
-	s.define("shop", orrery.Everyone)
+	s.define("shop", access.Everyone)
 	ann, first := s.logIn("i#1", "ann"), s.logIn("i#2", "ann")
-	for i := range access.LoginsKept {
+	for i := range auth.LoginsKept {
 		s.logIn("i#2", pick.If(i%2 == 0, "ann", fmt.Sprint("name", i)))
 	}
 	begins(t, s.as(ann, "run a"), "done")
@@ -125,15 +125,15 @@ func TestANamesakeDisplacesNoLogin(t *testing.T) {
 func TestAnyNameOfAPersonRevokesAll(t *testing.T) {
 	for _, who := range []string{"Old@example.com", "between", "between (account 1)", "new@example.com", "i#1"} {
 		s := scripted(t, "put a scope=shop")
-		s.send(nil, writeNamed(options{}, wire.FromScope(orrery.Scope{
+		s.send(nil, writeNamed(options{}, wire.FromScope(access.Scope{
 			Name:  "shop",
 			RunAs: []string{"shop"},
-			Roles: map[orrery.Role][]string{orrery.RoleAdmin: {"*"}},
+			Roles: map[access.Role][]string{access.RoleAdmin: {"*"}},
 		}), &orrerypb.WriteNamed{}))
 		ofRelease := s.logIn("", "old@example.com")
 		old := s.logIn("i#1", "old@example.com")
 		other := s.logIn("i#2", "bob")
-		ci := s.admitBy(old, &orrerypb.TokenRecord{Name: "ci", Scope: "shop", Role: uint32(orrery.RoleRun)})
+		ci := s.admitBy(old, &orrerypb.TokenRecord{Name: "ci", Scope: "shop", Role: uint32(access.RoleRun)})
 		s.revoke(old)
 		s.revoke(s.logIn("i#1", "between (account 1)"))
 		latest := s.logIn("i#1", "new@example.com")
@@ -152,8 +152,8 @@ func TestAProxyVouchesWhileItsTokenIsValid(t *testing.T) {
 	s.define("shop", "devs")
 	proxy := s.admit(&orrerypb.TokenRecord{
 		Name:  "gate",
-		Scope: orrery.AllScopes,
-		Role:  uint32(orrery.RoleAdmin),
+		Scope: access.AllScopes,
+		Role:  uint32(access.RoleAdmin),
 		Proxy: true,
 	})
 	bob := &orrerypb.Author{Way: WayProxy, Who: "bob", Groups: []string{"devs"}, Proxy: proxy.Token}

@@ -9,8 +9,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -60,7 +61,7 @@ func (p *pipeline) answers(line, part string) {
 func (p *pipeline) ended(id uint64, want string) {
 	p.test.Helper()
 	x := p.wholeExecution(id)
-	got := strings.TrimSpace(fmt.Sprint(x.JobName, " ", orrery.Outcome(x.Outcome), " ", x.Reason))
+	got := strings.TrimSpace(fmt.Sprint(x.JobName, " ", execution.Outcome(x.Outcome), " ", x.Reason))
 	for _, row := range items.Rows(x) {
 		got += fmt.Sprintf(", %s %s", row.Text, row.State)
 	}
@@ -102,7 +103,7 @@ func (p *pipeline) chainNext() bool {
 
 // advance starts or ends one attempt of an execution.
 func (p *pipeline) advance(id uint64) bool {
-	je := p.state.Executions([]orrery.ExecutionID{orrery.ExecutionID(id)})[0]
+	je := p.state.Executions([]execution.ID{execution.ID(id)})[0]
 	x := je.Execution
 	if x.Ready {
 		p.run(fmt.Sprintf("assign %d on=%s", id, append(x.SeenBy, "m1")[0]))
@@ -110,12 +111,12 @@ func (p *pipeline) advance(id uint64) bool {
 	}
 	for i, slot := range x.Slots {
 		name := strings.TrimSuffix(x.JobName+":"+slot.Item.GetText(), ":")
-		switch orrery.State(slot.State) {
-		case orrery.StateBackoff:
+		switch execution.State(slot.State) {
+		case execution.StateBackoff:
 			on := cmp.Or(slot.Member, slot.Item.GetHome(), p.members[name], append(x.SeenBy, "m1")[0])
 			p.run(fmt.Sprintf("assign %d on=%s slot=%d n=%d", id, on, i, slot.N+1))
 			return true
-		case orrery.StateRunning:
+		case execution.StateRunning:
 			fails := slices.Contains(p.failing, name) || slot.Cancelling
 			p.ran = append(p.ran, name+describeInput(je, slot)+pick.If(fails, "!", ""))
 			p.run(fmt.Sprintf("done %d %s slot=%d results=n:%.1s%s",
@@ -264,9 +265,9 @@ func TestAnEmptyListGivesAnEmptyObject(t *testing.T) {
 	p := newPipeline(t, "put ids", "put a needs=ids each_from=ids.all", "put b needs=a each_from=a",
 		"put c needs=b", "run ids")
 	p.expect("work 1 ok results=all:[]", "c")
-	job := orrery.Job{
-		Needs:  []orrery.Need{{Job: "b"}},
-		Params: orrery.Params{"named": {From: "b.n"}, "plain": {}, "usual": {From: "b.n", Default: new("none")}},
+	job := job.Job{
+		Needs:  []job.Need{{Job: "b"}},
+		Params: job.Params{"named": {From: "b.n"}, "plain": {}, "usual": {From: "b.n", Default: new("none")}},
 	}
 	values, err := ValuesOf(&job, p.wholeExecution(4))
 	if got := fmt.Sprint(values.Given().Values, err); got != "map[named:{} plain:{} usual:none] <nil>" {
@@ -332,12 +333,12 @@ func TestAFollowerOfTheLargestRunFitsAMessage(t *testing.T) {
 		Succeeded: true, Output: make([]byte, 4000), Results: map[string]string{"r": strings.Repeat("x", 600)},
 	}
 	for id := range uint64(2) {
-		for i := range orrery.MaxItems {
+		for i := range job.MaxItems {
 			p.workSlot(id+1, i, 1, result)
 		}
 		p.chainNext()
 	}
-	je := p.state.Executions([]orrery.ExecutionID{2})[0]
+	je := p.state.Executions([]execution.ID{2})[0]
 	if size := proto.Size(je.Execution); size > wire.MaxMessage*3/4 {
 		t.Errorf("the follower has %d bytes", size)
 	}
@@ -360,7 +361,7 @@ func TestASecretResultReachesOnlyItsOwnItem(t *testing.T) {
 		})
 	}
 	p.runAll("chain 1 b", "chain 1 c", "assign 2 on=m1", "assign 3 on=m1")
-	je := p.state.Executions([]orrery.ExecutionID{2})[0]
+	je := p.state.Executions([]execution.ID{2})[0]
 	values, err := ValuesOfSlot(&je.Definition.Job, je.Execution, je.Slot(1).Item)
 	if got := string(values.Given().Sealed["key"]); got != "sealed1" {
 		t.Errorf("the second item gets %q, %v", got, err)

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/reads"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -29,7 +29,7 @@ func TestBookingsAreFoundByPartOfTheirKey(t *testing.T) {
 		r, got := &orrerypb.Response{}, ""
 		s.state.data.KV.View(func(t *kv.Tx) {
 			reads.SearchBookings(
-				txn.Query{State: &s.state.data, KV: t, Rights: access.AllRights},
+				txn.Query{State: &s.state.data, KV: t, Rights: auth.AllRights},
 				&orrerypb.ListBookingsRequest{Search: c.search, Limit: uint64(c.limit)}, c.budget, r,
 			)
 		})

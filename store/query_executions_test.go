@@ -10,7 +10,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/reads"
 )
@@ -93,7 +94,7 @@ func TestRecentExecutions(t *testing.T) {
 		t.Fatal(err)
 	}
 	rapid.Check(t, check)
-	if n := s.state.data.Unsuccessful.Len(); n == 0 || orrery.Outcome(all[0].Outcome) == orrery.OutcomeSkipped {
+	if n := s.state.data.Unsuccessful.Len(); n == 0 || execution.Outcome(all[0].Outcome) == execution.OutcomeSkipped {
 		t.Errorf("%d executions are known to have failed", n)
 	}
 }
@@ -159,19 +160,19 @@ func TestRunsOfJobs(t *testing.T) {
 	a := r[0]
 	if len(a.Runs) != 20 || a.Running+a.Waiting != 0 ||
 		!slices.IsSortedFunc(a.Runs, func(x, y *orrerypb.Run) int { return int(y.Id) - int(x.Id) }) ||
-		orrery.Outcome(a.Runs[0].Outcome) != orrery.OutcomeFailed ||
+		execution.Outcome(a.Runs[0].Outcome) != execution.OutcomeFailed ||
 		a.Runs[0].ClosedNs == 0 || a.Runs[0].StartedNs == 0 || a.Runs[0].Reason == "" {
 		t.Errorf("of a: %v", a)
 	}
 	b := r[1]
 	if b.Running != 1 || b.Waiting != 2 || len(b.Runs) != 1 || b.Runs[0].Id != first ||
-		orrery.State(b.Runs[0].State) != orrery.StateRunning {
+		execution.State(b.Runs[0].State) != execution.StateRunning {
 		t.Errorf("of b: %v", b)
 	}
 	if c := r[2]; c.Running != 0 || c.Waiting != 1 || len(c.Runs) != 0 {
 		t.Errorf("of c: %v", c)
 	}
-	if r := ask(reads.MaxRuns, 1, 2); r.GetAnswer().GetCode() != string(orrery.Invalid) {
+	if r := ask(reads.MaxRuns, 1, 2); r.GetAnswer().GetCode() != string(check.Invalid) {
 		t.Errorf("too many: answered %v", r.GetAnswer())
 	}
 }
@@ -259,7 +260,7 @@ func TestCounts(t *testing.T) {
 	check := func(c *orrerypb.Count, succeeded uint64, cut bool) {
 		t.Helper()
 		if c.Jobs != 3 || c.Disabled != 1 || c.Running != 1 || c.Retrying != 1 || c.Held != 1 ||
-			c.Ready != 1 || c.Ends[orrery.OutcomeSucceeded] != succeeded || c.Cut != cut {
+			c.Ready != 1 || c.Ends[execution.OutcomeSucceeded] != succeeded || c.Cut != cut {
 			t.Errorf("counted %v, want %d that succeeded, cut %t", c, succeeded, cut)
 		}
 	}

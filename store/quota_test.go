@@ -7,8 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/audit"
@@ -16,7 +17,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-type quotas = map[orrery.Quota]int64
+type quotas = map[access.Quota]int64
 
 // limit writes the scope busy of twoTeams with quotas.
 func (s *script) limit(author *orrerypb.Author, all quotas) string {
@@ -49,10 +50,10 @@ func (s *script) wantFills(t *testing.T, author *orrerypb.Author, want string) {
 
 func TestOnlyAdminsOfTheClusterSetQuotas(t *testing.T) {
 	s := twoTeams(t)
-	own := s.admit(&orrerypb.TokenRecord{Name: "boss", Scope: "busy", Role: uint32(orrery.RoleAdmin)})
-	begins(t, s.limit(own, quotas{orrery.QuotaJobs: 1}), "forbidden: this needs the role admin in the whole cluster")
-	begins(t, s.limit(nil, quotas{orrery.QuotaJobs: 1}), "done")
-	for _, other := range []quotas{nil, {orrery.QuotaJobs: 2}} {
+	own := s.admit(&orrerypb.TokenRecord{Name: "boss", Scope: "busy", Role: uint32(access.RoleAdmin)})
+	begins(t, s.limit(own, quotas{access.QuotaJobs: 1}), "forbidden: this needs the role admin in the whole cluster")
+	begins(t, s.limit(nil, quotas{access.QuotaJobs: 1}), "done")
+	for _, other := range []quotas{nil, {access.QuotaJobs: 2}} {
 		begins(t, s.limit(own, other), "forbidden")
 	}
 	s.wantFills(t, own, "busy jobs 1/1")
@@ -64,10 +65,10 @@ func TestQuotasWaitForTheUpgrade(t *testing.T) {
 	defer s.state.Close()
 	s.run(fmt.Sprint("raise-version ", feature.Quotas.Version()-1))
 	s.define("busy")
-	begins(t, s.limit(nil, quotas{orrery.QuotaJobs: 1}), "conflict: the command needs version 7")
+	begins(t, s.limit(nil, quotas{access.QuotaJobs: 1}), "conflict: the command needs version 7")
 	begins(t,
 		s.send(nil, writeNamed(
-			options{}, wire.FromResource(orrery.Resource{Name: "db", Scope: "busy"}), &orrerypb.WriteNamed{},
+			options{}, wire.FromResource(placement.Resource{Name: "db", Scope: "busy"}), &orrerypb.WriteNamed{},
 		)),
 		"conflict: the command needs version 7",
 	)
@@ -75,11 +76,11 @@ func TestQuotasWaitForTheUpgrade(t *testing.T) {
 
 func TestTheQuotaOfJobsRefusesOnlyGrowth(t *testing.T) {
 	s := twoTeams(t)
-	s.limit(nil, quotas{orrery.QuotaJobs: 2})
+	s.limit(nil, quotas{access.QuotaJobs: 2})
 	begins(t, s.run("put b scope=busy"), "done")
 	begins(t, s.run("put c scope=busy"), "conflict: quota of jobs: scope busy would have 3, and may have 2")
 	begins(t, s.run("put quiet scope=busy"), "conflict: quota of jobs")
-	s.limit(nil, quotas{orrery.QuotaJobs: 1})
+	s.limit(nil, quotas{access.QuotaJobs: 1})
 	begins(t, s.run("put b scope=busy retries=1"), "done")
 
 	list := func(puts ...string) string {
@@ -97,7 +98,7 @@ func TestTheQuotaOfJobsRefusesOnlyGrowth(t *testing.T) {
 
 func TestTheQuotaOfBookingsCountsThoseThatWait(t *testing.T) {
 	s := twoTeams(t)
-	s.limit(nil, quotas{orrery.QuotaBookings: 1})
+	s.limit(nil, quotas{access.QuotaBookings: 1})
 	begins(t, s.run("book busy a at=1h"), "done")
 	begins(t, s.run("book busy b at=1h"), "conflict: quota of bookings: scope busy would have 2")
 	begins(t, s.run("book busy a at=2h"), "done")
@@ -110,7 +111,7 @@ func TestTheQuotaOfBookingsCountsThoseThatWait(t *testing.T) {
 
 func TestTheQuotaOfTokensCountsValidOnes(t *testing.T) {
 	s := twoTeams(t)
-	s.limit(nil, quotas{orrery.QuotaTokens: 1})
+	s.limit(nil, quotas{access.QuotaTokens: 1})
 	begins(t, s.createToken("a", "busy"), "done")
 	begins(t, s.createToken("b", "busy"), "conflict: quota of tokens")
 	s.now += 24 * time.Hour
@@ -125,7 +126,7 @@ func TestTheStateAssignsNoRunBeyondTheQuota(t *testing.T) {
 	} {
 		s.run(line)
 	}
-	s.limit(nil, quotas{orrery.QuotaRuns: 1})
+	s.limit(nil, quotas{access.QuotaRuns: 1})
 	s.wantFills(t, nil, "busy runs 1/1+1") // those from before the quota count too
 	s.run("assign 2 on=m1")
 	s.run("at 10s")
@@ -143,7 +144,7 @@ func TestTheStateAssignsNoRunBeyondTheQuota(t *testing.T) {
 
 func TestARestoreKeepsTheQuotas(t *testing.T) {
 	now := twoTeams(t)
-	now.limit(nil, quotas{orrery.QuotaJobs: 1, orrery.QuotaRuns: 0})
+	now.limit(nil, quotas{access.QuotaJobs: 1, access.QuotaRuns: 0})
 	saved := newScript()
 	defer saved.state.Close()
 	for _, line := range []string{
@@ -167,7 +168,7 @@ func TestAResourceOfAScopeIsOnlyForItsJobs(t *testing.T) {
 	put := func(author *orrerypb.Author, name, scope string) string {
 		return s.send(author, writeNamed(
 			options{},
-			wire.FromResource(orrery.Resource{Name: name, Scope: scope, Capacity: 1}),
+			wire.FromResource(placement.Resource{Name: name, Scope: scope, Capacity: 1}),
 			&orrerypb.WriteNamed{},
 		))
 	}
@@ -181,7 +182,7 @@ func TestAResourceOfAScopeIsOnlyForItsJobs(t *testing.T) {
 	begins(t, s.as(quiet, "put quiet scope=quiet uses=gpu:1"), "done") // of members
 	begins(t, put(busy, "gpu", "busy"), `conflict: resource "gpu" is used outside scope busy, by a job of scope quiet`)
 
-	s.limit(nil, quotas{orrery.QuotaRuns: 3})
+	s.limit(nil, quotas{access.QuotaRuns: 3})
 	ask := &orrerypb.Request_ResourceUse{ResourceUse: &orrerypb.ResourceUseRequest{Names: []string{"db", "scope:busy"}}}
 	for author, sees := range map[*orrerypb.Author]bool{busy: true, quiet: false} {
 		for _, use := range s.state.Answer(&orrerypb.Request{Author: author, Body: ask}).Resources {
@@ -205,6 +206,6 @@ func TestAFullTableIsReportedToThoseItAffects(t *testing.T) {
 	})
 	s.wantFills(t, busy, "busy tokens 8999/10000, busy audit 100000/100000")
 	s.wantFills(t, quiet, "")
-	s.addTokens(orrery.AllScopes, 1000)
+	s.addTokens(access.AllScopes, 1000)
 	s.wantFills(t, quiet, " tokens 10000/10000 exhausted")
 }

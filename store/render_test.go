@@ -5,7 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -58,11 +60,11 @@ func renderEvents(events []*orrerypb.Event) string {
 			fact(&b, true, "%d.%d.%d fence %d", a.Execution, a.Slot, a.N, a.Fence)
 		}
 		fact(&b, e.Member != "", "on %s", e.Member)
-		fact(&b, e.Kind == EventExecutionCreated, "%s", orrery.CauseKind(e.Cause))
-		fact(&b, e.Outcome != 0, "%s", orrery.Outcome(e.Outcome))
+		fact(&b, e.Kind == EventExecutionCreated, "%s", execution.CauseKind(e.Cause))
+		fact(&b, e.Outcome != 0, "%s", execution.Outcome(e.Outcome))
 		fact(&b, e.Late, "late")
 		fact(&b, e.DueNs != 0, "due %s", since(e.DueNs))
-		fact(&b, e.Date != 0, "for %v", orrery.Date(e.Date))
+		fact(&b, e.Date != 0, "for %v", schedule.Date(e.Date))
 		fact(&b, e.SkippedToNs != 0, "skipped to %s", since(e.SkippedToNs))
 		fact(&b, e.Reason != "", "(%s)", e.Reason)
 		fact(&b, e.ForNs != 0, "for %s", time.Duration(e.ForNs))
@@ -98,16 +100,16 @@ func renderJob(j *orrerypb.JobState) string {
 
 func renderExecution(x *orrerypb.ExecutionRecord) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%d %s v%d %s", x.Id, x.JobName, x.JobVersion, orrery.CauseKind(x.Cause))
+	fmt.Fprintf(&b, "%d %s v%d %s", x.Id, x.JobName, x.JobVersion, execution.CauseKind(x.Cause))
 	fact(&b, x.DueNs != 0, "due %s", since(x.DueNs))
 	fact(&b, x.SkippedToNs != 0, "to %s", since(x.SkippedToNs))
 	fact(&b, x.Skips > 1, "%d times", x.Skips)
-	fact(&b, true, "%s", orrery.State(x.State))
+	fact(&b, true, "%s", execution.State(x.State))
 	fact(&b, x.Ready, "ready")
-	fact(&b, x.Date != 0, "for %v", orrery.Date(x.Date))
+	fact(&b, x.Date != 0, "for %v", schedule.Date(x.Date))
 	fact(&b, x.WaitsFor != nil, "waits for %s", strings.Join(x.WaitsFor, ", "))
 	fact(&b, x.Early, "early")
-	fact(&b, x.Outcome != 0, "%s", orrery.Outcome(x.Outcome))
+	fact(&b, x.Outcome != 0, "%s", execution.Outcome(x.Outcome))
 	fact(&b, x.Reason != "", "(%s)", x.Reason)
 	fact(&b, x.Blocker != 0, "because of %d", x.Blocker)
 	fact(&b, x.Replacing != 0 && x.Outcome == 0, "replacing %d", x.Replacing)
@@ -117,7 +119,7 @@ func renderExecution(x *orrerypb.ExecutionRecord) string {
 	b.WriteString("\n")
 	for i, slot := range x.Slots {
 		for _, a := range slot.Attempts {
-			fmt.Fprintf(&b, "  %d.%d on %s fence %d %s", i, a.N, a.Member, a.Fence, orrery.Outcome(a.Outcome))
+			fmt.Fprintf(&b, "  %d.%d on %s fence %d %s", i, a.N, a.Member, a.Fence, execution.Outcome(a.Outcome))
 			fact(&b, a.Reason != "", "(%s)", a.Reason)
 			fact(&b, a.Late, "late result ok=%t", a.GetResult().GetSucceeded())
 			b.WriteString("\n")
@@ -128,14 +130,14 @@ func renderExecution(x *orrerypb.ExecutionRecord) string {
 
 func renderTurns(x *orrerypb.ExecutionRecord) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s, total %d", orrery.State(x.State), x.Total)
+	fmt.Fprintf(&b, "%s, total %d", execution.State(x.State), x.Total)
 	fact(&b, x.Problem != "", "(%s)", x.Problem)
 	fact(&b, x.Progress.GetStopped(), "stopped")
 	fact(&b, x.Progress.GetHeld() != "", "held for %s", x.Progress.GetHeld())
 	b.WriteString("\n")
 	for _, slot := range x.Slots {
-		fmt.Fprintf(&b, "  #%d %s %s n=%d", slot.Item.GetIndex(), KeyOf(x, slot), orrery.State(slot.State), slot.N)
-		fact(&b, slot.Outcome != 0, "%s", orrery.Outcome(slot.Outcome))
+		fmt.Fprintf(&b, "  #%d %s %s n=%d", slot.Item.GetIndex(), KeyOf(x, slot), execution.State(slot.State), slot.N)
+		fact(&b, slot.Outcome != 0, "%s", execution.Outcome(slot.Outcome))
 		b.WriteString("\n")
 	}
 	return b.String()
@@ -143,12 +145,12 @@ func renderTurns(x *orrerypb.ExecutionRecord) string {
 
 func renderNotification(n *orrerypb.Notification) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%d: %s %s %d %s", n.Id, n.Kind, n.Job, n.Execution, orrery.Outcome(n.Outcome))
+	fmt.Fprintf(&b, "%d: %s %s %d %s", n.Id, n.Kind, n.Job, n.Execution, execution.Outcome(n.Outcome))
 	fact(&b, n.Reason != "", "(%s)", n.Reason)
 	fact(&b, n.Webhook != nil, "to %s", n.Webhook.GetUrl())
 	fact(&b, n.Audience != 0, "for %s", []string{"all", "the regular", "watchers"}[n.Audience])
 	fact(&b, n.Forecast != nil, "%s", renderForecast(n.Forecast))
-	fact(&b, n.Recovers != 0, "after %s", orrery.News(n.Recovers))
+	fact(&b, n.Recovers != 0, "after %s", job.News(n.Recovers))
 	fact(&b, n.Record.GetWatch().GetSlow(), "for longer than %s", time.Duration(n.Record.GetWatch().GetForNs()))
 	for _, slot := range n.Record.GetSlots() {
 		fact(&b, true, "of %s with %d", slot.Member, slot.Attempts[0].Result.GetExitCode())
@@ -159,14 +161,14 @@ func renderNotification(n *orrerypb.Notification) string {
 
 func renderForecast(f *orrerypb.Forecast) string {
 	return fmt.Sprintf("%s for %v by %s: expected %s, late %t, path %v, unmeasured %v",
-		f.GetJob(), orrery.Date(f.GetDate()), since(f.GetByNs()),
+		f.GetJob(), schedule.Date(f.GetDate()), since(f.GetByNs()),
 		since(f.GetExpectedNs()), f.GetLate(), f.GetPath(), f.GetUnmeasured())
 }
 
 func renderParents(parents []*orrerypb.Parent) string {
 	var b strings.Builder
 	for _, p := range parents {
-		fmt.Fprintf(&b, ", after %s %d %s %q", p.Job, p.Execution, orrery.Outcome(p.Outcome), p.Output)
+		fmt.Fprintf(&b, ", after %s %d %s %q", p.Job, p.Execution, execution.Outcome(p.Outcome), p.Output)
 	}
 	return b.String()
 }

@@ -4,7 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -13,15 +14,15 @@ import (
 // the stored due time as it was.
 func TestAMonthThatBeganUnderFormerRulesEndsUnderThem(t *testing.T) {
 	at := func(month time.Month, day int) time.Time { return time.Date(2026, month, day, 2, 0, 0, 0, time.UTC) }
-	payroll := orrery.Job{
+	payroll := job.Job{
 		Name:     "payroll",
 		Schedule: "0 2 LW * *",
-		ForDate:  orrery.ForPrevious,
-		Days:     orrery.Days{Except: []string{"SAT,SUN"}},
+		ForDate:  schedule.ForPrevious,
+		Days:     schedule.Days{Except: []string{"SAT,SUN"}},
 		Rules:    7,
 	}
 	def := Define(
-		&orrerypb.JobRecord{Job: wire.FromJob(payroll), CreatedNs: 1, DatesMoved: true}, orrery.ClusterConfig{},
+		&orrerypb.JobRecord{Job: wire.FromJob(payroll), CreatedNs: 1, DatesMoved: true}, job.ClusterConfig{},
 	)
 	for name, c := range map[string]struct{ last, stored, head, next time.Time }{
 		"it has not fired since":   {at(9, 30), at(10, 30), at(10, 30), at(11, 28)},

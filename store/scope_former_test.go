@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/formerscope"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	clusterAdmin = &orrerypb.Author{Who: "root", Way: WayConfiguration, Role: uint32(orrery.RoleAdmin)}
+	clusterAdmin = &orrerypb.Author{Who: "root", Way: WayConfiguration, Role: uint32(access.RoleAdmin)}
 	shopWriter   = &orrerypb.Author{Who: "bob", Way: WayProxy, Groups: []string{"devs"}}
 )
 
@@ -32,7 +32,7 @@ func (s *storing) deleteScope(name string) {
 	s.t.Helper()
 	s.now += time.Second
 	s.run("delete a")
-	command := writeNamed(options{}, wire.FromScope(orrery.Scope{Name: name}), &orrerypb.WriteNamed{Delete: true})
+	command := writeNamed(options{}, wire.FromScope(access.Scope{Name: name}), &orrerypb.WriteNamed{Delete: true})
 	begins(s.t, s.send(clusterAdmin, command), "done")
 }
 

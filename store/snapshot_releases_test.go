@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -88,7 +88,7 @@ func TestOnlyAnIntactSnapshotCountsAsNewer(t *testing.T) {
 	older.data.Offers = Version - 1
 	isNewer := func(snapshot []byte) bool {
 		err := older.Restore(bytes.NewReader(snapshot))
-		if orrery.CodeOf(err) != orrery.Invalid {
+		if check.CodeOf(err) != check.Invalid {
 			t.Fatalf("%v, want it refused as invalid", err)
 		}
 		_, is := errors.AsType[*snapshotfile.Newer](err)

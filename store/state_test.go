@@ -8,7 +8,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
 	"github.com/orrery-scheduler/orrery/store/internal/leader"
@@ -89,9 +90,9 @@ func TestARecordKeepsTheTailOfTheOutput(t *testing.T) {
 	s.run("put a")
 	s.run("run a")
 	s.run("assign 1 on=m1")
-	s.run("done 1 ok output=" + strings.Repeat("x", orrery.MaxOutputTail) + "end")
-	got := s.state.Executions([]orrery.ExecutionID{1})[0].Execution.Slots[0].Attempts[0].Result
-	if len(got.Output) != orrery.MaxOutputTail || !got.Truncated || !strings.HasSuffix(string(got.Output), "xend") {
+	s.run("done 1 ok output=" + strings.Repeat("x", execution.MaxOutputTail) + "end")
+	got := s.state.Executions([]execution.ID{1})[0].Execution.Slots[0].Attempts[0].Result
+	if len(got.Output) != execution.MaxOutputTail || !got.Truncated || !strings.HasSuffix(string(got.Output), "xend") {
 		t.Errorf("%d bytes, truncated %t", len(got.Output), got.Truncated)
 	}
 }
@@ -108,7 +109,7 @@ func TestARecordKeepsTheNewestAttempts(t *testing.T) {
 		s.run("done 1 fail")
 		s.run(fmt.Sprintf("assign 1 slot=0 n=%d on=m1", n))
 	}
-	tries := s.state.Executions([]orrery.ExecutionID{1})[0].Execution.Slots[0].Attempts
+	tries := s.state.Executions([]execution.ID{1})[0].Execution.Slots[0].Attempts
 	if len(tries) != attempts.AttemptsKept || tries[len(tries)-1].N != more {
 		t.Errorf("%d attempts are kept, the last is %d", len(tries), tries[len(tries)-1].N)
 	}
@@ -179,7 +180,7 @@ func TestTheDaysAreBounded(t *testing.T) {
 	r := s.state.Answer(&orrerypb.Request{
 		Body: &orrerypb.Request_Stats{Stats: &orrerypb.StatsRequest{Days: txn.DaysKept + 1}},
 	})
-	if r.Answer.Code != string(orrery.Invalid) {
+	if r.Answer.Code != string(check.Invalid) {
 		t.Errorf("more than a year was asked for: %v", r.Answer)
 	}
 }

@@ -4,13 +4,13 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // skippedFor returns the executions that were skipped for a reason.
-func (s *script) skippedFor(reason orrery.Reason) (ids []uint64) {
+func (s *script) skippedFor(reason execution.Reason) (ids []uint64) {
 	for id := uint64(1); id <= s.state.Meta().LastExecution; id++ {
-		if x := s.wholeExecution(id); x.Outcome == uint32(orrery.OutcomeSkipped) && x.Reason == string(reason) {
+		if x := s.wholeExecution(id); x.Outcome == uint32(execution.OutcomeSkipped) && x.Reason == string(reason) {
 			ids = append(ids, id)
 		}
 	}
@@ -23,7 +23,7 @@ type skipStory struct {
 	skipped []uint64
 }
 
-func tellSkips(t *testing.T, reason orrery.Reason, stories map[string]skipStory) {
+func tellSkips(t *testing.T, reason execution.Reason, stories map[string]skipStory) {
 	for name, c := range stories {
 		t.Run(name, func(t *testing.T) {
 			s := scripted(t)
@@ -39,7 +39,7 @@ func TestAManualRunReplacesADueTimeThatWaitsForAMember(t *testing.T) {
 	due := func(options string) string {
 		return "put a next=10s params=c:all " + options + "; at 10s; fire a fires=10s next=20s date=1;"
 	}
-	tellSkips(t, orrery.ReasonReplaced, map[string]skipStory{
+	tellSkips(t, execution.ReasonReplaced, map[string]skipStory{
 		"at once":                     {due("") + "run a date=1; work 2 ok; =", []uint64{1}},
 		"in a queue":                  {due("overlap=queue") + "run a date=1; work 2 ok; =", []uint64{1}},
 		"after its miss":              {due("") + "at 19s; assign 1; run a date=1; work 2 ok; =", []uint64{1}},
@@ -60,7 +60,7 @@ func TestALateSuccessWithdrawsAManualRun(t *testing.T) {
 		return "put a params=c:all " + options + "; put b needs=a; run a date=1; assign 1 on=m1; lost 1;"
 	}
 	const items = "put a each=x,y; run a date=1; assign 1 on=m1; assign 1 slot=1 n=1 on=m2; done 1 ok slot=1; lost 1 slot=0;"
-	tellSkips(t, orrery.ReasonResumed, map[string]skipStory{
+	tellSkips(t, execution.ReasonResumed, map[string]skipStory{
 		"after the end":            {lost("") + "run a date=1; done 1 ok; chain 1 b; work 3 ok; =", []uint64{2}},
 		"before a retry":           {lost("retries=1") + "run a date=1; done 1 ok; chain 1 b; work 3 ok; =", []uint64{2}},
 		"only one":                 {lost("overlap=queue") + "run a date=1; run a date=1; done 1 ok; work 3 ok", []uint64{2}},

@@ -3,7 +3,7 @@ package store
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/edits"
@@ -118,7 +118,7 @@ func (s *State) executeTwice(e *orrerypb.Entry) ([]*orrerypb.Answer, []*orrerypb
 		trackMissingWrites(t.twinLacks, c, other, own)
 		// A write that the own state refuses with any code but Unavailable was refused by the earlier release too, so
 		// it was never confirmed.
-		trackMissingWrites(t.ownLacks, c, own, other && orrery.Code(answers[i].Code) == orrery.Unavailable)
+		trackMissingWrites(t.ownLacks, c, own, other && check.Code(answers[i].Code) == check.Unavailable)
 		for _, name := range upgrade.ReplacedJobs(c) {
 			if own {
 				delete(t.whole, name)

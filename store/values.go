@@ -1,7 +1,7 @@
 package store
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/repairs"
 	"github.com/orrery-scheduler/orrery/store/internal/values"
@@ -14,22 +14,22 @@ func CheckValues(def *Definition, given *orrerypb.Values) error {
 
 // ValuesOf returns the values of a job's parameters in the execution x. If x follows the items of a parent job, values
 // that differ from item to item are omitted. The error says which value does not fit its parameter.
-func ValuesOf(job *orrery.Job, x *orrerypb.ExecutionRecord) (orrery.Values, error) {
+func ValuesOf(job *job.Job, x *orrerypb.ExecutionRecord) (job.Values, error) {
 	return values.Of(job, x)
 }
 
 // ValuesOfSlot is like [ValuesOf], but includes the values that are specific to one item. item may be nil.
-func ValuesOfSlot(job *orrery.Job, x *orrerypb.ExecutionRecord, item *orrerypb.Item) (orrery.Values, error) {
+func ValuesOfSlot(job *job.Job, x *orrerypb.ExecutionRecord, item *orrerypb.Item) (job.Values, error) {
 	return values.OfSlot(job, x, item)
 }
 
 // ShowValues converts values into the form that clients see, in which secret values have no text.
-func ShowValues(given orrery.Values) (shown []*orrerypb.Value) { return values.Redact(given) }
+func ShowValues(given job.Values) (shown []*orrerypb.Value) { return values.Redact(given) }
 
 // RootValues returns the parameter values that an execution passes down its chain. The first execution of a chain, the
 // root, passes on the values that it was given and its job's defaults. Every later execution passes on what it
 // inherited. The result is nil if there are no values.
-func RootValues(job *orrery.Job, x *orrerypb.ExecutionRecord) *orrerypb.Values {
+func RootValues(job *job.Job, x *orrerypb.ExecutionRecord) *orrerypb.Values {
 	return values.OfRoot(job, x)
 }
 

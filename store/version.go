@@ -3,7 +3,7 @@ package store
 import (
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -63,7 +63,7 @@ func CheckRaised(c *orrerypb.Command, raised uint32) error {
 
 func checkVersion(needs, raised uint32) error {
 	if needs > raised {
-		return orrery.Errorf(orrery.Conflict,
+		return check.Errorf(check.Conflict,
 			"the command needs version %d of apply and the cluster is at %d; "+
 				"it is raised once all servers run a release that offers it", needs, raised)
 	}
@@ -92,7 +92,7 @@ func requireFeature(tx *txn.Tx, needs feature.Feature) *orrerypb.Answer {
 		panic(apply.UnknownCommand{})
 	}
 	err := checkVersion(needs.Version(), tx.Meta.Version)
-	return &orrerypb.Answer{Code: string(orrery.CodeOf(err)), Text: err.Error()}
+	return &orrerypb.Answer{Code: string(check.CodeOf(err)), Text: err.Error()}
 }
 
 // asProposed returns a command of the current entry as the leader that proposed it understood it. During an upgrade, a

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -14,7 +14,7 @@ func TestOpenAsRejectsUnknownVersion(t *testing.T) {
 	for _, version := range []uint32{0, Version + 1} {
 		_, err := OpenAs(version)
 		want := fmt.Sprintf("open the state: version %d of apply, want 1 to %d", version, Version)
-		if orrery.CodeOf(err) != orrery.Invalid || err.Error() != want {
+		if check.CodeOf(err) != check.Invalid || err.Error() != want {
 			t.Errorf("error %v; want %q", err, want)
 		}
 	}
@@ -112,9 +112,9 @@ func TestARaisedStateIsRefusedByAFormerRelease(t *testing.T) {
 	now.run("raise-version 2")
 	before := former.state.Hash()
 	err := former.state.Restore(bytes.NewReader(written(now.state, 1<<20)))
-	if orrery.CodeOf(err) != orrery.Invalid ||
+	if check.CodeOf(err) != check.Invalid ||
 		!strings.HasSuffix(err.Error(), "the state needs version 2 of apply, this server offers 1") {
-		t.Errorf("error %v, code %q", err, orrery.CodeOf(err))
+		t.Errorf("error %v, code %q", err, check.CodeOf(err))
 	}
 	if former.state.Hash() != before {
 		t.Error("its state changed")

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 )
 
 func workerCommand(w *orrerypb.WriteWorker) *orrerypb.Command {
@@ -28,7 +28,7 @@ func TestOnlyItsTokenLetsAWorkerBeForgotten(t *testing.T) {
 	seen := &orrerypb.SeenWorker{Name: "w1", Admission: s.state.Workers("w1")[0].Admission, AwaySinceNs: 7, Forget: true}
 	all := &orrerypb.SeenWorkers{Workers: []*orrerypb.SeenWorker{seen}}
 	s.send(nil, workerCommand(&orrerypb.WriteWorker{Change: &orrerypb.WriteWorker_Seen{Seen: all}}))
-	if w := s.state.Workers("w1")[0]; !access.IsMember(w) || w.AwaySinceNs != 7 {
+	if w := s.state.Workers("w1")[0]; !auth.IsMember(w) || w.AwaySinceNs != 7 {
 		t.Errorf("the record is %v", w)
 	}
 }

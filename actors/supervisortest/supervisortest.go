@@ -12,8 +12,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/message"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -31,11 +31,11 @@ type Machine interface {
 	PowerLoss()
 
 	// Order returns the order for a process that behaves as described.
-	Order(fence orrery.Fence, p Process) *orrerypb.RunAttempt
+	Order(fence execution.Fence, p Process) *orrerypb.RunAttempt
 
 	// Began returns how many processes have started under a fence, and Runs whether one runs now.
-	Began(fence orrery.Fence) int
-	Runs(fence orrery.Fence) bool
+	Began(fence execution.Fence) int
+	Runs(fence execution.Fence) bool
 
 	// Now returns the clock of leases. Late is how late any event may be.
 	Now() time.Duration
@@ -79,7 +79,7 @@ func Run(t *testing.T, with func(t *testing.T, test func(t *testing.T, m Machine
 	} {
 		t.Run(test.promise, func(t *testing.T) {
 			with(t, func(t *testing.T, m Machine) {
-				s := &suite{T: t, machine: m, results: map[orrery.Fence]orrery.Result{}}
+				s := &suite{T: t, machine: m, results: map[execution.Fence]execution.Result{}}
 				s.boot()
 				test.test(s)
 			})
@@ -94,21 +94,21 @@ const patience = time.Minute
 type suite struct {
 	*testing.T
 	machine Machine
-	results map[orrery.Fence]orrery.Result // reported or found
+	results map[execution.Fence]execution.Result // reported or found
 
 	// Of the current agent.
 	actors.Supervisor
 	found   []actors.ProcessFound
-	asked   map[orrery.Fence]int // how often the end of a process may be reported
-	ended   map[orrery.Fence]int // how often it was
-	started map[orrery.Fence]bool
+	asked   map[execution.Fence]int // how often the end of a process may be reported
+	ended   map[execution.Fence]int // how often it was
+	started map[execution.Fence]bool
 }
 
 func (s *suite) boot() {
 	s.Helper()
-	s.asked = map[orrery.Fence]int{}
-	s.ended = map[orrery.Fence]int{}
-	s.started = map[orrery.Fence]bool{}
+	s.asked = map[execution.Fence]int{}
+	s.ended = map[execution.Fence]int{}
+	s.started = map[execution.Fence]bool{}
 	s.Supervisor, s.found = s.machine.Boot(s.hear)
 	for _, f := range s.found {
 		fence := fenceOf(f.Run)
@@ -149,7 +149,7 @@ func (s *suite) hear(msg any) {
 }
 
 // end takes a result, which never changes.
-func (s *suite) end(fence orrery.Fence, r orrery.Result) {
+func (s *suite) end(fence execution.Fence, r execution.Result) {
 	s.Helper()
 	if s.machine.Runs(fence) {
 		s.Fatalf("%d runs, and is said to have ended: %+v", fence, r)
@@ -161,31 +161,31 @@ func (s *suite) end(fence orrery.Fence, r orrery.Result) {
 }
 
 // start starts a process that nothing ends but an order.
-func (s *suite) start(fence orrery.Fence, p Process) { s.order(fence, p, actors.StartProcess{}) }
+func (s *suite) start(fence execution.Fence, p Process) { s.order(fence, p, actors.StartProcess{}) }
 
-func (s *suite) order(fence orrery.Fence, p Process, o actors.StartProcess) {
+func (s *suite) order(fence execution.Fence, p Process, o actors.StartProcess) {
 	o.Run = s.machine.Order(fence, p)
 	s.asked[fence]++
 	s.Start(o)
 }
 
 // runs waits until processes run.
-func (s *suite) runs(fences ...orrery.Fence) {
+func (s *suite) runs(fences ...execution.Fence) {
 	s.Helper()
 	s.reaches(fmt.Sprintf("that %d run", fences), func() bool {
-		return !slices.ContainsFunc(fences, func(f orrery.Fence) bool { return !s.machine.Runs(f) })
+		return !slices.ContainsFunc(fences, func(f execution.Fence) bool { return !s.machine.Runs(f) })
 	})
 }
 
 // wait waits for the end of a process to be reported or found.
-func (s *suite) wait(fence orrery.Fence) (r orrery.Result) {
+func (s *suite) wait(fence execution.Fence) (r execution.Result) {
 	s.Helper()
 	s.reaches(fmt.Sprintf("the end of %d", fence), func() (ok bool) { r, ok = s.results[fence]; return ok })
 	return r
 }
 
 // endsWith fails unless a process ends for a reason.
-func (s *suite) endsWith(fence orrery.Fence, reason orrery.Reason) {
+func (s *suite) endsWith(fence execution.Fence, reason execution.Reason) {
 	s.Helper()
 	if r := s.wait(fence); r.Reason != reason || r.Succeeded {
 		s.Fatalf("%d ended with %+v, want reason %q", fence, r, reason)
@@ -193,14 +193,14 @@ func (s *suite) endsWith(fence orrery.Fence, reason orrery.Reason) {
 }
 
 // heard waits until the orders so far were carried out, with a process that is ordered after them.
-func (s *suite) heard(fence orrery.Fence) {
+func (s *suite) heard(fence execution.Fence) {
 	s.Helper()
 	s.start(fence, Process{})
 	s.wait(fence)
 }
 
 // never fails if a process has begun.
-func (s *suite) never(fence orrery.Fence) {
+func (s *suite) never(fence execution.Fence) {
 	s.Helper()
 	if n, r := s.machine.Began(fence), s.results[fence]; n > 0 || !r.Started.IsZero() {
 		s.Fatalf("%d processes began under %d, want none; its result is %+v", n, fence, r)
@@ -217,7 +217,7 @@ func (s *suite) reaches(what string, cond func() bool) {
 func (s *suite) pass(d time.Duration) { s.machine.Until(d, func() bool { return false }) }
 
 // dies waits for the end of a process, which may not be before or after its time.
-func (s *suite) dies(fence orrery.Fence, from, to time.Duration) {
+func (s *suite) dies(fence execution.Fence, from, to time.Duration) {
 	s.Helper()
 	s.reaches(fmt.Sprintf("the end of %d", fence), func() bool { return !s.machine.Runs(fence) })
 	if now := s.machine.Now(); now < from || now > to+s.machine.Late() {
@@ -225,8 +225,8 @@ func (s *suite) dies(fence orrery.Fence, from, to time.Duration) {
 	}
 }
 
-func fenceOf(run *orrerypb.RunAttempt) orrery.Fence {
-	return orrery.Fence(run.GetAttempt().GetFence())
+func fenceOf(run *orrerypb.RunAttempt) execution.Fence {
+	return execution.Fence(run.GetAttempt().GetFence())
 }
 
 func testResults(s *suite) {
@@ -235,18 +235,18 @@ func testResults(s *suite) {
 	s.start(3, Process{Missing: true})
 	s.start(4, Process{Hangs: true})
 	r := s.wait(1)
-	if !r.Succeeded || r.Reason != orrery.ReasonNone || r.ExitCode != 0 ||
+	if !r.Succeeded || r.Reason != execution.ReasonNone || r.ExitCode != 0 ||
 		r.Started.IsZero() || r.Finished.Before(r.Started) {
 		s.Errorf("a success is reported as %+v", r)
 	}
 	if r := s.wait(2); r.ExitCode != 3 {
 		s.Errorf("exit code 3 is reported as %+v", r)
 	}
-	s.endsWith(2, orrery.ReasonExit)
+	s.endsWith(2, execution.ReasonExit)
 	if r := s.wait(3); r.ExitCode != 127 || !r.Started.IsZero() || s.started[3] {
 		s.Errorf("what cannot be started is reported as %+v", r)
 	}
-	s.endsWith(3, orrery.ReasonStartFailed)
+	s.endsWith(3, execution.ReasonStartFailed)
 	s.reaches("a report of the start", func() bool { return s.started[4] })
 	s.runs(4) // a real process takes a moment to show itself
 	if _, ended := s.results[4]; ended {
@@ -255,13 +255,13 @@ func testResults(s *suite) {
 }
 
 func testOutput(s *suite) {
-	short, long := "one\ntwo\n", strings.Repeat("x", 20*orrery.MaxChainOutput)+"end"
+	short, long := "one\ntwo\n", strings.Repeat("x", 20*execution.MaxChainOutput)+"end"
 	s.start(1, Process{Output: short})
 	s.start(2, Process{Output: long})
 	if r := s.wait(1); string(r.Output) != short || r.Truncated {
 		s.Errorf("%q is kept as %q, truncated %v", short, r.Output, r.Truncated)
 	}
-	if r := s.wait(2); string(r.Output) != long[len(long)-orrery.MaxChainOutput:] || !r.Truncated {
+	if r := s.wait(2); string(r.Output) != long[len(long)-execution.MaxChainOutput:] || !r.Truncated {
 		s.Errorf("of %d bytes %d are kept, which end in %q, truncated %v",
 			len(long), len(r.Output), r.Output[max(0, len(r.Output)-5):], r.Truncated)
 	}
@@ -274,14 +274,14 @@ func testStartsOnce(s *suite) {
 	}
 	s.runs(1)
 	s.wait(2)
-	for fence := orrery.Fence(3); fence <= 4; fence++ {
+	for fence := execution.Fence(3); fence <= 4; fence++ {
 		s.start(1, Process{Hangs: true})
 		s.start(2, Process{})
 		s.heard(fence)
 		s.pass(100 * time.Millisecond) // a former supervisor may be slower
 		s.reboot()
 	}
-	for fence := orrery.Fence(1); fence <= 4; fence++ {
+	for fence := execution.Fence(1); fence <= 4; fence++ {
 		if n := s.machine.Began(fence); n != 1 {
 			s.Errorf("%d processes began under %d", n, fence)
 		}
@@ -302,13 +302,13 @@ func testOutlive(s *suite) {
 		}
 		s.runs(2)
 	}
-	s.End(2, orrery.ReasonUser)
-	s.endsWith(2, orrery.ReasonUser)
+	s.End(2, execution.ReasonUser)
+	s.endsWith(2, execution.ReasonUser)
 }
 
 func testFormerAgent(s *suite) {
 	const each = 8
-	var last orrery.Fence
+	var last execution.Fence
 	for round := range 6 {
 		first := last + 1
 		for range each {
@@ -317,7 +317,7 @@ func testFormerAgent(s *suite) {
 		}
 		s.pass(time.Duration(round) * time.Millisecond) // some orders are on their way
 		s.reboot()
-		known := map[orrery.Fence]bool{}
+		known := map[execution.Fence]bool{}
 		for _, f := range s.found {
 			known[fenceOf(f.Run)] = true
 		}
@@ -334,7 +334,7 @@ func testFormerAgent(s *suite) {
 }
 
 func testKept(s *suite) {
-	for fence := orrery.Fence(1); fence <= 3; fence++ {
+	for fence := execution.Fence(1); fence <= 3; fence++ {
 		s.start(fence, Process{ExitCode: int(fence)})
 		s.wait(fence)
 	}
@@ -343,21 +343,21 @@ func testKept(s *suite) {
 	s.Forget(4) // which runs
 	s.forget(2, 1, 3, 4)
 	s.forget(3, 1, 4)
-	s.End(4, orrery.ReasonUser)
-	s.endsWith(4, orrery.ReasonUser)
+	s.End(4, execution.ReasonUser)
+	s.endsWith(4, execution.ReasonUser)
 	s.forget(1, 4)
 	s.forget(4)
 }
 
 // forget has a fence forgotten, and fails unless the next agent finds exactly the rest. The order may be
 // lost with an agent, so each of them gives it again.
-func (s *suite) forget(fence orrery.Fence, rest ...orrery.Fence) {
+func (s *suite) forget(fence execution.Fence, rest ...execution.Fence) {
 	s.Helper()
 	for wait := time.Millisecond; wait < patience; wait *= 2 {
 		s.Forget(fence)
 		s.pass(wait)
 		s.reboot()
-		var found []orrery.Fence
+		var found []execution.Fence
 		for _, f := range s.found {
 			found = append(found, fenceOf(f.Run))
 		}
@@ -373,7 +373,7 @@ func (s *suite) forget(fence orrery.Fence, rest ...orrery.Fence) {
 
 func testPower(s *suite) {
 	const rounds = 5
-	for fence := orrery.Fence(1); fence <= rounds; fence++ {
+	for fence := execution.Fence(1); fence <= rounds; fence++ {
 		s.start(fence, Process{ExitCode: int(fence)})
 		s.start(rounds+fence, Process{Hangs: true})
 		s.runs(rounds + fence)
@@ -385,7 +385,7 @@ func testPower(s *suite) {
 		s.boot() // compares the results with the earlier ones
 		if left := slices.DeleteFunc(s.found, func(f actors.ProcessFound) bool {
 			// Processes ended by the power loss may be reported.
-			return f.Ended != nil && f.Ended.Reason == orrery.ReasonRestarted
+			return f.Ended != nil && f.Ended.Reason == execution.ReasonRestarted
 		}); len(left) != int(fence) {
 			s.Fatalf("found %+v, want the ends of 1 to %d", left, fence)
 		}
@@ -398,24 +398,24 @@ func testEnd(s *suite) {
 	s.order(2, Process{Hangs: true, IgnoresTERM: true}, actors.StartProcess{Grace: grace})
 	s.runs(1, 2)
 	now := s.machine.Now()
-	for _, reason := range []orrery.Reason{orrery.ReasonUser, orrery.ReasonDeadline} { // the first counts
+	for _, reason := range []execution.Reason{execution.ReasonUser, execution.ReasonDeadline} { // the first counts
 		s.End(1, reason)
 		s.End(2, reason)
 	}
 	s.dies(2, now+grace, now+grace)
-	s.endsWith(1, orrery.ReasonUser)
-	s.endsWith(2, orrery.ReasonUser)
+	s.endsWith(1, execution.ReasonUser)
+	s.endsWith(2, execution.ReasonUser)
 	s.start(3, Process{Hangs: true})
-	s.End(3, orrery.ReasonReplaced) // perhaps before it begins
-	s.endsWith(3, orrery.ReasonReplaced)
+	s.End(3, execution.ReasonReplaced) // perhaps before it begins
+	s.endsWith(3, execution.ReasonReplaced)
 }
 
 func testEndNothing(s *suite) {
 	s.start(1, Process{})
 	s.wait(1)
-	s.End(1, orrery.ReasonUser)
+	s.End(1, execution.ReasonUser)
 	s.SetLeased(1, true)
-	s.End(2, orrery.ReasonUser)
+	s.End(2, execution.ReasonUser)
 	s.SetLeased(2, true)
 	s.Forget(2)
 	s.start(2, Process{Hangs: true})
@@ -427,8 +427,8 @@ func testEndNothing(s *suite) {
 	}
 	s.Forget(2) // which runs
 	s.heard(4)
-	s.End(2, orrery.ReasonReplaced)
-	s.endsWith(2, orrery.ReasonReplaced)
+	s.End(2, execution.ReasonReplaced)
+	s.endsWith(2, execution.ReasonReplaced)
 	s.reboot() // compares the results with the earlier ones
 }
 
@@ -438,7 +438,7 @@ func testTimeout(s *suite) {
 	s.order(1, Process{Hangs: true}, actors.StartProcess{Timeout: timeout, Grace: grace})
 	s.runs(1)
 	s.dies(1, now+timeout, s.machine.Now()+timeout+grace)
-	s.endsWith(1, orrery.ReasonTimeout)
+	s.endsWith(1, execution.ReasonTimeout)
 }
 
 // leased is a process that ends with the lease.
@@ -449,10 +449,10 @@ func leased(grace time.Duration) actors.StartProcess {
 func testNoLease(s *suite) {
 	const grace = time.Minute
 	s.order(1, Process{}, leased(0))
-	s.endsWith(1, orrery.ReasonCutOff)
+	s.endsWith(1, execution.ReasonCutOff)
 	s.SetLease(s.machine.Now() + grace)
 	s.order(2, Process{}, leased(grace)) // TERM would be due
-	s.endsWith(2, orrery.ReasonCutOff)
+	s.endsWith(2, execution.ReasonCutOff)
 	s.SetLease(s.machine.Now() + time.Hour)
 	s.order(3, Process{}, leased(grace))
 	if r := s.wait(3); !r.Succeeded {
@@ -461,8 +461,8 @@ func testNoLease(s *suite) {
 	s.machine.PowerLoss()
 	s.boot()
 	s.order(4, Process{}, leased(0))
-	s.endsWith(4, orrery.ReasonCutOff)
-	for _, fence := range []orrery.Fence{1, 2, 4} {
+	s.endsWith(4, execution.ReasonCutOff)
+	for _, fence := range []execution.Fence{1, 2, 4} {
 		s.never(fence)
 	}
 }
@@ -476,7 +476,7 @@ func testLease(s *suite) {
 	s.start(4, Process{Hangs: true})
 	s.order(5, Process{Hangs: true}, leased(grace))
 	s.runs(1, 2, 3, 4, 5)
-	s.End(3, orrery.ReasonUser) // whose grace is longer than the lease
+	s.End(3, execution.ReasonUser) // whose grace is longer than the lease
 	s.heard(6)
 	s.SetLeased(5, false)
 	until := s.machine.Now() + 2*time.Second
@@ -484,15 +484,15 @@ func testLease(s *suite) {
 	s.dies(1, until-grace, until)
 	s.dies(2, until, until)
 	s.dies(3, until, until)
-	s.endsWith(1, orrery.ReasonCutOff)
-	s.endsWith(2, orrery.ReasonCutOff)
-	s.endsWith(3, orrery.ReasonUser)
+	s.endsWith(1, execution.ReasonCutOff)
+	s.endsWith(2, execution.ReasonCutOff)
+	s.endsWith(3, execution.ReasonUser)
 	s.pass(grace)
 	if !s.machine.Runs(4) || !s.machine.Runs(5) {
 		s.Error("the lease ended a process that was not leased")
 	}
 	s.SetLeased(5, true) // the lease is over
-	s.endsWith(5, orrery.ReasonCutOff)
+	s.endsWith(5, execution.ReasonCutOff)
 }
 
 func testLatestLease(s *suite) {
@@ -504,7 +504,7 @@ func testLatestLease(s *suite) {
 	s.heard(2)
 	s.SetLease(now + 5*time.Second) // later
 	s.dies(1, now+5*time.Second, now+5*time.Second)
-	s.endsWith(1, orrery.ReasonCutOff)
+	s.endsWith(1, execution.ReasonCutOff)
 
 	s.SetLease(s.machine.Now() + time.Hour)
 	s.order(3, Process{Hangs: true}, leased(0))
@@ -526,7 +526,7 @@ func testLeaseWithoutAgent(s *suite) {
 	s.machine.Crash()
 	s.dies(1, until, until)
 	s.boot()
-	s.endsWith(1, orrery.ReasonCutOff)
+	s.endsWith(1, execution.ReasonCutOff)
 	s.runs(2)
 }
 
@@ -543,10 +543,10 @@ func testInheritedLease(s *suite) {
 	until := s.machine.Now() + time.Second
 	s.SetLease(until)
 	s.dies(1, until, until)
-	s.endsWith(1, orrery.ReasonCutOff)
+	s.endsWith(1, execution.ReasonCutOff)
 	s.runs(2, 3)
 	s.reboot()
 	s.SetLeased(3, true) // the lease is over
-	s.endsWith(3, orrery.ReasonCutOff)
+	s.endsWith(3, execution.ReasonCutOff)
 	s.runs(2)
 }

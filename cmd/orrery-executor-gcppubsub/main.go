@@ -17,8 +17,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/plugin/pluginpb"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 func main() {
@@ -75,7 +75,7 @@ const traceAttribute = "googclient_traceparent"
 
 // send publishes the message that a job's options describe, and returns a summary with its id.
 func send(ctx context.Context, options map[string]string) (summary string, err error) {
-	set, _ := orrery.ExecutorOptions("gcppubsub")
+	set, _ := option.OfExecutor("gcppubsub")
 	if err := set.Check(options); err != nil {
 		return "", err
 	}

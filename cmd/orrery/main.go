@@ -19,13 +19,13 @@ import (
 	"io"
 	"os"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/cronshell"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/proxy"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/zones"
 	"github.com/orrery-scheduler/orrery/cmd/orrery/internal/agentcmd"
 	"github.com/orrery-scheduler/orrery/cmd/orrery/internal/root"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // version is set with -ldflags "-X main.version=…" in the builds for packages and the container image. It is empty in a
@@ -48,7 +48,7 @@ func main() {
 		}
 	}
 	if _, err := zones.UseNewer(zones.Host); err != nil {
-		fmt.Fprintf(stderr, "orrery: %v; using the built-in ones, release %s\n", err, orrery.ZoneRelease())
+		fmt.Fprintf(stderr, "orrery: %v; using the built-in ones, release %s\n", err, schedule.ZoneRelease())
 	}
 	code := root.Execute(agentcmd.SignalContext(), usage.Release(version), os.Args[1:], os.Stdin, os.Stdout, stderr)
 	flush()

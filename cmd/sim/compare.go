@@ -12,8 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -251,18 +252,18 @@ func earliest(all []promise.Leadership) int {
 
 // countOutcomes counts the outcomes of executions and attempts. It returns the due times of
 // executions that were fired on schedule.
-func (m *measures) countOutcomes(commits []promise.Commit) map[orrery.ExecutionID]int64 {
-	due := map[orrery.ExecutionID]int64{}
+func (m *measures) countOutcomes(commits []promise.Commit) map[execution.ID]int64 {
+	due := map[execution.ID]int64{}
 	for i := range commits {
 		for _, e := range commits[i].Events {
 			switch e.GetKind() {
 			case store.EventExecutionCreated:
 				m.executions++
-				if orrery.CauseKind(e.GetCause()) == orrery.CauseScheduled {
-					due[orrery.ExecutionID(e.GetExecution())] = e.GetDueNs()
+				if execution.CauseKind(e.GetCause()) == execution.CauseScheduled {
+					due[execution.ID(e.GetExecution())] = e.GetDueNs()
 				}
 			case store.EventExecutionClosed:
-				m.outcomes[orrery.Outcome(e.GetOutcome()).String()]++
+				m.outcomes[execution.Outcome(e.GetOutcome()).String()]++
 			case store.EventSkipped:
 				m.skips[e.GetReason()]++
 			case store.EventAttemptLost:
@@ -274,7 +275,7 @@ func (m *measures) countOutcomes(commits []promise.Commit) map[orrery.ExecutionI
 }
 
 // measureDelays measures how late the first attempt of each execution started.
-func (m *measures) measureDelays(h *promise.History, due map[orrery.ExecutionID]int64) {
+func (m *measures) measureDelays(h *promise.History, due map[execution.ID]int64) {
 	for i := range h.Processes {
 		p := &h.Processes[i]
 		if at, ok := due[p.Attempt.Execution]; ok && p.Attempt.N == 1 {
@@ -306,10 +307,10 @@ func (m *measures) countRequests(h *promise.History) {
 }
 
 func (m *measures) countAnswer(a *orrerypb.Answer) {
-	switch code := orrery.Code(a.GetCode()); code {
+	switch code := check.Code(a.GetCode()); code {
 	case "":
 		m.done++
-	case orrery.Unknown:
+	case check.Unknown:
 		m.unknown++
 	default:
 		m.refused[string(code)]++
@@ -438,9 +439,9 @@ func (c *comparison) figures() []figure {
 	number("of them never followed by another", 1, func(m *measures) int { return m.unfollowed })
 	spans("time to the next leader", func(m *measures) []time.Duration { return m.leaderless }, 50, 100)
 	number("executions", 0, func(m *measures) int { return m.executions })
-	for o := orrery.OutcomeSucceeded; o < orrery.OutcomeSkipped; o++ {
+	for o := execution.OutcomeSucceeded; o < execution.OutcomeSkipped; o++ {
 		worse := 1
-		if o == orrery.OutcomeSucceeded {
+		if o == execution.OutcomeSucceeded {
 			worse = -1
 		}
 		number("executions "+o.String(), worse, func(m *measures) int { return int(m.outcomes[o.String()]) })

@@ -9,7 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -117,16 +118,16 @@ func busy(late time.Duration) promise.History {
 		return func(e *orrerypb.Event) { e.DueNs = starts.Add(at).UnixNano() }
 	}
 	manual := func(e *orrerypb.Event) {
-		e.Cause = uint32(orrery.CauseManual)
+		e.Cause = uint32(execution.CauseManual)
 		e.DueNs = starts.UnixNano()
 	}
-	closed := func(o orrery.Outcome) func(*orrerypb.Event) {
+	closed := func(o execution.Outcome) func(*orrerypb.Event) {
 		return func(e *orrerypb.Event) { e.Outcome = uint32(o) }
 	}
-	because := func(r orrery.Reason) func(*orrerypb.Event) {
+	because := func(r execution.Reason) func(*orrerypb.Event) {
 		return func(e *orrerypb.Event) { e.Reason = string(r) }
 	}
-	code := func(code orrery.Code) *orrerypb.Response {
+	code := func(code check.Code) *orrerypb.Response {
 		return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(code)}}
 	}
 	const s = time.Second
@@ -142,28 +143,28 @@ func busy(late time.Duration) promise.History {
 			{
 				Events: []*orrerypb.Event{
 					event(store.EventExecutionCreated, 3, manual),
-					event(store.EventSkipped, 0, because(orrery.ReasonMisfire)),
+					event(store.EventSkipped, 0, because(execution.ReasonMisfire)),
 				},
 			},
 			{
 				Events: []*orrerypb.Event{
-					event(store.EventExecutionClosed, 1, closed(orrery.OutcomeSucceeded)),
-					event(store.EventAttemptLost, 2, because(orrery.ReasonCutOff)),
+					event(store.EventExecutionClosed, 1, closed(execution.OutcomeSucceeded)),
+					event(store.EventAttemptLost, 2, because(execution.ReasonCutOff)),
 				},
 			},
-			{Events: []*orrerypb.Event{event(store.EventExecutionClosed, 2, closed(orrery.OutcomeLost))}},
+			{Events: []*orrerypb.Event{event(store.EventExecutionClosed, 2, closed(execution.OutcomeLost))}},
 		},
 		Processes: []promise.Process{
-			{Attempt: orrery.AttemptID{Execution: 1, N: 1}, Started: 10*s + late},
-			{Attempt: orrery.AttemptID{Execution: 2, N: 1}, Started: 20*s + 100*time.Millisecond},
-			{Attempt: orrery.AttemptID{Execution: 2, N: 2}, Started: 40 * s},
-			{Attempt: orrery.AttemptID{Execution: 3, N: 1}, Started: 50 * s},
+			{Attempt: execution.AttemptID{Execution: 1, N: 1}, Started: 10*s + late},
+			{Attempt: execution.AttemptID{Execution: 2, N: 1}, Started: 20*s + 100*time.Millisecond},
+			{Attempt: execution.AttemptID{Execution: 2, N: 2}, Started: 40 * s},
+			{Attempt: execution.AttemptID{Execution: 3, N: 1}, Started: 50 * s},
 		},
 		Requests: []promise.Request{
 			{Client: "setup", Sent: 0, Answered: 9 * s, Response: &orrerypb.Response{}},
 			{Client: "c1", Sent: s, Answered: 2 * s, Response: &orrerypb.Response{}},
-			{Client: "c1", Sent: 2 * s, Answered: 5 * s, Response: code(orrery.Unavailable)},
-			{Client: "user", Sent: 2 * s, Answered: 4 * s, Response: code(orrery.Unknown)},
+			{Client: "c1", Sent: 2 * s, Answered: 5 * s, Response: code(check.Unavailable)},
+			{Client: "user", Sent: 2 * s, Answered: 4 * s, Response: code(check.Unknown)},
 			{Client: "user", Sent: 7 * s, Answered: -1},
 		},
 	}

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/instrument"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
@@ -92,12 +92,12 @@ type coverage struct {
 
 // covered is a probe and how often it was reached.
 type covered struct {
-	orrery.Probe
+	instrument.Probe
 	times uint64
 	runs  int
 }
 
-func newCoverage(known orrery.Probes) *coverage {
+func newCoverage(known instrument.Probes) *coverage {
 	c := &coverage{
 		byName:    map[string]*covered{},
 		reactions: map[string]uint64{},
@@ -112,7 +112,7 @@ func newCoverage(known orrery.Probes) *coverage {
 func (c *coverage) probe(name string) *covered {
 	p, ok := c.byName[name]
 	if !ok {
-		p = &covered{Probe: orrery.Probe{Name: name}}
+		p = &covered{Probe: instrument.Probe{Name: name}}
 		c.byName[name] = p
 		c.probes = append(c.probes, p)
 	}

@@ -6,12 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/instrument"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-var rare = orrery.Probes{
+var rare = instrument.Probes{
 	{Name: "rare", Component: "Roster", Marks: "nobody comes here"},
 	{Name: "never", Component: "Chain", Marks: "nobody ever came here"},
 	{Name: "often", Component: "Janitor", Marks: "all come here"},

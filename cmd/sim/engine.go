@@ -13,10 +13,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/sandbox"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/instrument"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/raft"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -302,8 +302,8 @@ func (w runner) fits(s *scenario.Scenario) error {
 func (w runner) check(s *scenario.Scenario) error { return errors.Join(sim.Check(s), w.fits(s)) }
 
 // probes returns the probes that runs can reach.
-func (w runner) probes() orrery.Probes {
-	return slices.DeleteFunc(sim.Probes(), func(p orrery.Probe) bool {
+func (w runner) probes() instrument.Probes {
+	return slices.DeleteFunc(sim.Probes(), func(p instrument.Probe) bool {
 		return w.name == scenario.EngineSandbox && raft.Probes.Has(p.Name)
 	})
 }

@@ -16,8 +16,8 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage/usagetest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/documented"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
-	"github.com/orrery-scheduler/orrery/cmd/internal/lab/released"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
@@ -575,4 +575,4 @@ func TestDiffComparesTwoBuilds(t *testing.T) {
 
 func TestExamplesWorkInZsh(t *testing.T) { usagetest.Examples(t, rootCommand()) }
 
-func TestReleasedCommandsExist_golden(t *testing.T) { released.Commands(t, rootCommand()) }
+func TestDocumentedCommandsExist(t *testing.T) { documented.Commands(t, rootCommand()) }

@@ -16,8 +16,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/instrument"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
@@ -190,7 +190,7 @@ func (m *mutant) always() bool { return m.name == canary }
 
 // mutantsOf returns a mutant for each knob, and one for each scenario that enables several,
 // by name.
-func mutantsOf(knobs orrery.Knobs, scenarios []*scenario.Scenario) []*mutant {
+func mutantsOf(knobs instrument.Knobs, scenarios []*scenario.Scenario) []*mutant {
 	byName := map[string]*mutant{}
 	var all []*mutant
 	add := func(name, component, breaks string) *mutant {
@@ -237,7 +237,7 @@ func mutantsOf(knobs orrery.Knobs, scenarios []*scenario.Scenario) []*mutant {
 func baseName(s *scenario.Scenario) string { return filepath.Base(title(s)) }
 
 // components lists the components of a scenario's knobs, each once.
-func components(knobs orrery.Knobs, s *scenario.Scenario) string {
+func components(knobs instrument.Knobs, s *scenario.Scenario) string {
 	var names []string
 	for _, k := range knobs {
 		turned := slices.ContainsFunc(s.Knobs, func(t scenario.Knob) bool { return t.Name == k.Name })

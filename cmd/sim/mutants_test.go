@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/instrument"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -268,7 +268,7 @@ func TestScenariosOfMutants(t *testing.T) {
 	}
 	hours := named("soak", "", false)
 	hours.Sets = []string{soak}
-	all := mutantsOf(orrery.Knobs{
+	all := mutantsOf(instrument.Knobs{
 		{Name: "a", Component: "Chain"},
 		{Name: "b", Component: "Store"},
 		{Name: "c", Component: "Chain"},

@@ -1,4 +1,4 @@
-# Generated from alerts.yml by make golden: the same rules, under the names that they were first released with.
+# The rules of alerts.yml, under the names that they were first released with.
 # Load this file instead of alerts.yml if your routes or silences use those names.
 #
 # Prometheus alerting rules for Orrery. The scrape's job label names the cluster. All servers report the same

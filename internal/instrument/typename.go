@@ -12,7 +12,7 @@ var domainType = regexp.MustCompile(`\b(?:check|instrument|execution|schedule|op
 // storePackage matches the packages in store/internal that declare a public type of package store.
 var storePackage = regexp.MustCompile(`\b(?:defs|index|upgrade|leader|backup)\.`)
 
-// renamed lists the types that package orrery exports under another name.
+// renamed lists the types of the domain that are written under another name.
 var renamed = map[string]string{
 	"execution.ID":    "ExecutionID",
 	"schedule.Spec":   "ScheduleSpec",
@@ -57,10 +57,10 @@ func nameInActors(name string) string {
 	return name
 }
 
-// TypeName returns the name of a type as traces and recordings write it. It is the name that Go prints, except
-// that the types of the domain are those of package orrery: []orrery.ExecutionID, not []execution.ID. In the same
-// way, messages that are declared below actors/internal are those of package actors. Recordings
-// of other releases find their types by this name.
+// TypeName returns the name of a type as traces and recordings write it. The types of a stored recording are found by
+// this name, so it must stay when a type moves. It is the name that Go prints, except that the types of the domain
+// begin with orrery: []orrery.ExecutionID, not []execution.ID. In the same way, messages that are declared below
+// actors/internal begin with actors.
 func TypeName(t reflect.Type) string { return PublicName(t.String()) }
 
 // PublicName is [TypeName] for a type that is already printed.
@@ -68,7 +68,7 @@ func PublicName(printed string) string {
 	printed = storePackage.ReplaceAllString(printed, "store.")
 	printed = actorType.ReplaceAllStringFunc(printed, nameInActors)
 	return domainType.ReplaceAllStringFunc(printed, func(name string) string {
-		if own, ok := strings.CutPrefix(name, "restore."); ok { // they need the wire format, which orrery does not import
+		if own, ok := strings.CutPrefix(name, "restore."); ok {
 			return "store.Restore" + own
 		}
 		if public, ok := renamed[name]; ok {

@@ -2,149 +2,151 @@ package repotest
 
 import (
 	"fmt"
-	"go/ast"
 	"go/parser"
-	"go/token"
-	"io/fs"
-	"os"
-	"path"
-	"regexp"
+	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 )
 
-// This file holds the walls inside cmd/internal.
+// layers lists, for each folder that has layers, its subfolders from the bottom up. A layer imports only those before
+// it. ARCHITECTURE.md says what each holds.
+var layers = map[string][]string{
+	"": {"internal", "store", "actors", "netsim", "scenarios", "sim", "docs", "cmd"},
 
-const programs = "cmd/internal/"
+	// No package before life can admit or close an execution.
+	"store/internal/": {
+		"kv", "peek", "records", "snapshot", "apply", "listing", "teams", "fired",
+		"requests", "notices", "archive", "audit", "auth", "secrets",
+		"pick", "field", "event", "action", "answers", "load", "spans", "facts", "defs", "values", "index", "cache",
+		"txn", "lazy",
+		"dues", "stats", "history", "limits", "alerts", "owed", "catalog", "bookings", "chains", "attempts",
+		"life",
+		"runs", "repairs", "starts", "edits", "retention", "upgrade",
+		"forecast", "concerns", "reads", "leader",
+		"backup", "invariants",
+	},
 
-// layers lists the folders of cmd/internal. Each imports only those before it.
-var layers = []string{
-	"machine", "api", "archive", "cluster", "executor", "recording", "watch", "service",
-	"notify", "web", "httpapi", "cli", "agent", "demo", "lab",
+	"cmd/internal/": {
+		"machine", "api", "archive", "cluster", "executor", "recording", "watch", "service",
+		"notify", "web", "httpapi", "cli", "agent", "demo", "lab",
+	},
 }
 
-// walls are imports that the order of the layers would allow.
-var walls = []struct{ from, to, why string }{
-	{"service/...", "net/http/...", "a handler decodes, calls the service and encodes"},
-	{"cli/...", module + "/" + programs + "httpapi", "the types of requests and events are in api"},
-	{"agent/config/...", module + "/" + programs + "httpapi", "the checks of tokens and hosts are in httpapi/auth"},
+// walls keep a package from linking folders that the order of the layers would allow, directly or through others.
+var walls = []struct {
+	from string
+	to   []string
+	why  string
+}{
+	{"cmd/orrery", []string{"sim", "netsim"}, "the agent carries no simulator"},
 }
 
-// gatewayNames matches what it takes to read the cluster's version, or to see how a server answers a request.
-var gatewayNames = regexp.MustCompile(
-	`^(store\.(Knows\w+|NeedsVersion|CheckRaised)|feature\.Has|orrerypb\.(Request|Request_\w+|Response))$`,
-)
+// closed lists the packages that import only the standard library, and the packages given here.
+var closed = map[string][]string{
+	"cmd/client": {}, // users' programs depend on it
 
-// within reports whether a path is the pattern or, if that ends in /..., below it.
-func within(p, pattern string) bool {
-	root, below := strings.CutSuffix(pattern, "/...")
-	return p == root || (below && strings.HasPrefix(p, root+"/"))
+	// The specification must not share the product's mistakes.
+	"sim/internal/oracle":    {},
+	"sim/internal/reference": {"sim/internal/oracle", "sim/scenario"},
 }
 
-// wallBreaches says, one line each, where a file below cmd/internal goes through a wall.
-func wallBreaches(t *testing.T, s source) (found []string) {
-	fset := token.NewFileSet()
-	file, err := parser.ParseFile(fset, s.path, s.text, parser.SkipObjectResolution)
-	if err != nil {
-		t.Fatal(err)
-	}
-	say := func(at token.Pos, format string, args ...any) {
-		found = append(found, fmt.Sprintf("%s:%d: %s", s.path, fset.Position(at).Line, fmt.Sprintf(format, args...)))
-	}
-	folder := strings.TrimPrefix(path.Dir(s.path), programs)
-	layerOf := func(folder string) int {
-		return slices.IndexFunc(layers, func(layer string) bool { return within(folder, layer+"/...") })
-	}
-	if layerOf(folder) < 0 {
-		say(file.Package, "%s is in none of the layers", folder)
-		return found
-	}
-	packages := map[string]string{} // the last part of the path, by the name in this file
-	for _, spec := range file.Imports {
-		name, _ := strconv.Unquote(spec.Path.Value)
-		packages[localName(spec, name)] = path.Base(name)
-		if other, is := strings.CutPrefix(name, module+"/"+programs); is && layerOf(other) > layerOf(folder) {
-			say(spec.Pos(), "%s imports %s, of a higher layer", folder, other)
+// imports lists what each of our packages imports, except the standard library. Ours are named by their folders.
+type imports map[string][]string
+
+func TestImportsFollowTheLayers(t *testing.T) {
+	graph := imports{}
+	for _, name := range files(t, ".go") {
+		if isTest(name) {
 			continue
 		}
-		for _, w := range walls {
-			if within(folder, w.from) && within(name, w.to) {
-				say(spec.Pos(), "%s may not import %s: %s", folder, name, w.why)
+		s := parse(t, name, read(t, name), parser.ImportsOnly)
+		for _, spec := range s.Imports {
+			host, _, _ := strings.Cut(importPath(spec), "/")
+			to := strings.TrimPrefix(importPath(spec), module+"/")
+			if strings.Contains(host, ".") && !slices.Contains(graph[s.folder()], to) {
+				graph[s.folder()] = append(graph[s.folder()], to)
 			}
 		}
 	}
-	if folder == "service/gateway" || (!within(folder, "service/...") && !within(folder, "httpapi/...")) {
-		return found
+	for _, breach := range graph.breaches() {
+		t.Error(breach)
 	}
-	for node := range ast.Preorder(file) {
-		if selector, ok := node.(*ast.SelectorExpr); ok {
-			id, ok := selector.X.(*ast.Ident)
-			if ok && gatewayNames.MatchString(packages[id.Name]+"."+selector.Sel.Name) {
-				say(node.Pos(), "uses %s.%s: only service/gateway asks the cluster, and knows its version",
-					packages[id.Name], selector.Sel.Name)
+}
+
+func TestPlantedImportsAreFound(t *testing.T) {
+	for want, graph := range map[string]imports{
+		"store imports actors, of a higher layer":        {"store": {"internal/job", "actors"}},
+		"internal/job imports store, of a higher layer":  {"internal/job": {"proto", "store"}},
+		"owed imports store/internal/life, of a higher":  {"store/internal/owed": {"store/internal/life"}},
+		"agent imports cmd/internal/lab/live, of a high": {"cmd/internal/agent": {"cmd/internal/lab/live"}},
+		"cmd/internal/util is in no layer":               {"cmd/internal/util": {"store"}},
+		"reference may not import internal/job":          {"sim/internal/reference": {"sim/scenario", "internal/job"}},
+		"cmd/orrery imports cmd/internal/lab imports sim/raft: the agent carries no simulator": {
+			"cmd/orrery": {"cmd/internal/lab"}, "cmd/internal/lab": {"sim/raft"},
+		},
+	} {
+		if found := graph.breaches(); len(found) != 1 || !strings.Contains(found[0], want) {
+			t.Errorf("found %q, want one breach that says %q", found, want)
+		}
+	}
+}
+
+// breaches returns a line for each import against the order of the layers, or through a wall.
+func (graph imports) breaches() (found []string) {
+	for _, from := range slices.Sorted(maps.Keys(graph)) {
+		for parent := range layers {
+			if !strings.HasPrefix(from, parent) {
+				continue
 			}
+			own := layerOf(from, parent)
+			if own < 0 {
+				found = append(found, from+" is in no layer")
+				continue
+			}
+			for _, to := range graph[from] {
+				if layerOf(to, parent) > own {
+					found = append(found, fmt.Sprintf("%s imports %s, of a higher layer", from, to))
+				}
+			}
+		}
+	}
+	for from, allowed := range closed {
+		for _, to := range graph[from] {
+			if !slices.Contains(allowed, to) {
+				found = append(found, fmt.Sprintf("%s may not import %s", from, to))
+			}
+		}
+	}
+	for _, wall := range walls {
+		if way := graph.way(wall.from, wall.to, map[string]bool{}); way != nil {
+			found = append(found, strings.Join(way, " imports ")+": "+wall.why)
 		}
 	}
 	return found
 }
 
-func TestTheWallsInsideCmdHold(t *testing.T) {
-	seen := map[string]bool{}
-	err := fs.WalkDir(os.DirFS("."), path.Clean(programs), func(p string, _ fs.DirEntry, err error) error {
-		if err != nil || path.Ext(p) != ".go" || strings.HasSuffix(p, "_test.go") {
-			return err
-		}
-		text, err := os.ReadFile(p)
-		for _, line := range wallBreaches(t, source{p, string(text)}) {
-			t.Error(line)
-		}
-		seen[strings.Split(p, "/")[2]] = true
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
+// layerOf returns the position of a package among the layers of a parent folder, or -1.
+func layerOf(folder, parent string) int {
+	if within(folder, "proto") { // the domain and the wire format import parts of each other
+		folder = "internal"
 	}
-	for _, layer := range layers {
-		if !seen[layer] {
-			t.Errorf("the layer %s has no code", layer)
-		}
-	}
+	return slices.IndexFunc(layers[parent], func(layer string) bool { return within(folder, parent+layer) })
 }
 
-func TestPlantedBreachesOfWallsAreFound(t *testing.T) {
-	ours := func(folder string) string { return `"` + module + "/" + folder + `"` }
-	for name, planted := range map[string]struct{ folder, imports, code, want string }{
-		"an import upwards":             {"executor", ours(programs + "service/plan"), "", "of a higher layer"},
-		"the laboratory in the product": {"agent", ours(programs + "lab/live"), "", "of a higher layer"},
-		"a folder nobody knows":         {"util", `"fmt"`, "", "none of the layers"},
-		"HTTP in a service":             {"service/plan", `"net/http"`, "", "may not import net/http"},
-		"a part of HTTP": {
-			"service/gateway", `"net/http/httputil"`, "", "may not import net/http/httputil",
-		},
-		"a server in the client":        {"cli/client", ours(programs + "httpapi"), "", "are in api"},
-		"a server in the configuration": {"agent/config", ours(programs + "httpapi"), "", "are in httpapi/auth"},
-		"a handler with the version": {
-			"httpapi", ours("store"), "var _ = store.KnowsLists", "uses store.KnowsLists",
-		},
-		"the same by another name": {
-			"service/status", "s " + ours("store"), "var _ = s.NeedsVersion", "uses store.NeedsVersion",
-		},
-		"a service with a request": {
-			"service/runs", ours("proto/orrerypb"), "var _ orrerypb.Request_Run", "uses orrerypb.Request_Run",
-		},
-		"a service with a response": {
-			"service/runs", ours("proto/orrerypb"), "var _ *orrerypb.Response", "uses orrerypb.Response",
-		},
-		"the gateway with the version": {"service/gateway", ours("store"), "var _ = store.KnowsLists", ""},
-		"the checks of tokens":         {"agent/config", ours(programs + "httpapi/auth"), "", ""},
-	} {
-		found := wallBreaches(t, source{
-			programs + planted.folder + "/x.go", "package p\nimport " + planted.imports + "\n" + planted.code,
-		})
-		if len(found) != min(len(planted.want), 1) || !strings.Contains(strings.Join(found, ""), planted.want) {
-			t.Errorf("%s: found %q, want %q", name, found, planted.want)
+// way returns the chain of imports from a package into one of some folders, or nil.
+func (graph imports) way(from string, into []string, seen map[string]bool) []string {
+	if slices.ContainsFunc(into, func(folder string) bool { return within(from, folder) }) {
+		return []string{from}
+	}
+	if seen[from] {
+		return nil
+	}
+	seen[from] = true
+	for _, to := range graph[from] {
+		if rest := graph.way(to, into, seen); rest != nil {
+			return append([]string{from}, rest...)
 		}
 	}
+	return nil
 }

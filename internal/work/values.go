@@ -3,7 +3,7 @@ package work
 import (
 	"slices"
 
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -35,7 +35,7 @@ func CompareValues(s *orrerypb.Standing, before, after []*orrerypb.Value) {
 }
 
 // IsWritten reports whether a person or a job has given a value, so that it is not the default.
-func IsWritten(v *orrerypb.Value) bool { return v.Source != string(jobs.SourceDefault) }
+func IsWritten(v *orrerypb.Value) bool { return v.Source != string(job.SourceDefault) }
 
 // valueNamed returns the value with the given name, or nil.
 func valueNamed(values []*orrerypb.Value, name string) *orrerypb.Value {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/heavytest"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -113,7 +113,8 @@ func (t tally) measure(s *scenario.Scenario, h *promise.History, seed uint64) {
 func cancelledAtOnce(h *promise.History, p promise.Process) bool {
 	return slices.ContainsFunc(h.Commits, func(c promise.Commit) bool {
 		return c.At < p.Started+time.Second && slices.ContainsFunc(c.Events, func(e *orrerypb.Event) bool {
-			return e.GetExecution() == uint64(p.Attempt.Execution) && e.GetOutcome() == uint32(orrery.OutcomeCancelled)
+			return e.GetExecution() == uint64(p.Attempt.Execution) &&
+				e.GetOutcome() == uint32(execution.OutcomeCancelled)
 		})
 	})
 }

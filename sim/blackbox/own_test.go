@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
@@ -41,13 +41,13 @@ func TestOwnPromises(t *testing.T) {
 		},
 		"fails": {"a succeeds within 50s", func(t *story) {
 			t.minutely("a", "m1", s, 0, 0)
-			t.Processes[4].Result = orrery.Result{Reason: "exit"}
+			t.Processes[4].Result = execution.Result{Reason: "exit"}
 		}, "a: execution 5, due at 00:05:02, had not succeeded by"},
 		"a retry succeeds": {"a succeeds within 50s\npromise a never fails", func(t *story) {
 			t.minutely("a", "m1", s, 0, 0)
-			t.Processes[3].Result = orrery.Result{Reason: "exit"}
+			t.Processes[3].Result = execution.Result{Reason: "exit"}
 			again := t.ran("a", "m1", t.Processes[3].Due, t.Processes[3].Due+10*s, s)
-			again.Attempt = orrery.AttemptID{Execution: t.Processes[3].Attempt.Execution, N: 2}
+			again.Attempt = execution.AttemptID{Execution: t.Processes[3].Attempt.Execution, N: 2}
 		}, ""},
 		"nothing for a while": {
 			"a succeeds every 2m",

@@ -3,7 +3,7 @@ package blackbox
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -53,9 +53,9 @@ func (t *story) ran(job, member string, due, started, takes time.Duration) *prom
 		Due:     due,
 		Started: started,
 		Ended:   started + takes,
-		Result:  orrery.Result{Succeeded: true},
+		Result:  execution.Result{Succeeded: true},
 	}
-	p.Attempt = orrery.AttemptID{Execution: orrery.ExecutionID(len(t.Processes) + 1), N: 1}
+	p.Attempt = execution.AttemptID{Execution: execution.ID(len(t.Processes) + 1), N: 1}
 	t.Processes = append(t.Processes, p)
 	return &t.Processes[len(t.Processes)-1]
 }

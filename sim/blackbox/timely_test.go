@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/blackbox"
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -13,7 +13,7 @@ import (
 )
 
 func zone(name string) *time.Location {
-	zone, err := orrery.LoadZone(name)
+	zone, err := schedule.LoadZone(name)
 	if err != nil {
 		panic(err)
 	}

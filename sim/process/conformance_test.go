@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/actors/supervisortest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -42,7 +42,7 @@ func (m *suiteMachine) PowerLoss() {
 	m.powerLoss()
 }
 
-func (m *suiteMachine) Order(fence orrery.Fence, p supervisortest.Process) *orrerypb.RunAttempt {
+func (m *suiteMachine) Order(fence execution.Fence, p supervisortest.Process) *orrerypb.RunAttempt {
 	m.plans[fence] = Plan{
 		StartFails:  p.Missing,
 		Output:      []byte(p.Output),
@@ -53,9 +53,9 @@ func (m *suiteMachine) Order(fence orrery.Fence, p supervisortest.Process) *orre
 	return &orrerypb.RunAttempt{Attempt: &orrerypb.AttemptRef{Fence: uint64(fence)}}
 }
 
-func (m *suiteMachine) Began(fence orrery.Fence) int { return len(m.began[fence]) }
+func (m *suiteMachine) Began(fence execution.Fence) int { return len(m.began[fence]) }
 
-func (m *suiteMachine) Runs(fence orrery.Fence) bool {
+func (m *suiteMachine) Runs(fence execution.Fence) bool {
 	_, died := m.died[fence]
 	return len(m.began[fence]) > 0 && !died
 }

@@ -3,7 +3,7 @@ package process
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/internal/message"
 )
@@ -59,5 +59,5 @@ func (s *Supervisor) obstruct(p *Process) {
 // refuse ends a process that has not started because of its machine.
 func (s *Supervisor) refuse(p *Process, cause string) {
 	p.Result.Output = []byte(cause)
-	s.end(p, orrery.ReasonRefused, exitNotStarted)
+	s.end(p, execution.ReasonRefused, exitNotStarted)
 }

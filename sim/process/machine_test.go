@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/netsim/worldtest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -21,14 +21,14 @@ const (
 type machine struct {
 	worldtest.Clock // the machine was switched on at 0
 	sup             *Supervisor
-	plans           map[orrery.Fence]Plan
-	asked           map[orrery.Fence]int // how often a plan was asked for
+	plans           map[execution.Fence]Plan
+	asked           map[execution.Fence]int // how often a plan was asked for
 
-	began     map[orrery.Fence][]time.Duration
-	died      map[orrery.Fence]time.Duration // by the first Ended
-	lost      map[orrery.Fence]bool          // by a later Ended
-	delivered []any                          // what the agent got
-	down      bool                           // the agent
+	began     map[execution.Fence][]time.Duration
+	died      map[execution.Fence]time.Duration // by the first Ended
+	lost      map[execution.Fence]bool          // by a later Ended
+	delivered []any                             // what the agent got
+	down      bool                              // the agent
 }
 
 // epoch is the wall clock when the machine was switched on.
@@ -36,14 +36,14 @@ var epoch = time.Date(2026, time.March, 2, 12, 0, 0, 0, time.UTC)
 
 func newMachine(seed uint64) *machine {
 	m := &machine{
-		plans: map[orrery.Fence]Plan{},
-		asked: map[orrery.Fence]int{},
-		began: map[orrery.Fence][]time.Duration{},
-		died:  map[orrery.Fence]time.Duration{},
-		lost:  map[orrery.Fence]bool{},
+		plans: map[execution.Fence]Plan{},
+		asked: map[execution.Fence]int{},
+		began: map[execution.Fence][]time.Duration{},
+		died:  map[execution.Fence]time.Duration{},
+		lost:  map[execution.Fence]bool{},
 	}
 	m.sup = New(m, netsim.Stream(seed, "process"), func(run *orrerypb.RunAttempt) Plan {
-		fence := orrery.Fence(run.GetAttempt().GetFence())
+		fence := execution.Fence(run.GetAttempt().GetFence())
 		m.asked[fence]++
 		return m.plans[fence]
 	})
@@ -75,7 +75,7 @@ func (m *machine) until(moment time.Duration) {
 }
 
 // order starts a process under a fence.
-func (m *machine) order(fence orrery.Fence, plan Plan, o actors.StartProcess) {
+func (m *machine) order(fence execution.Fence, plan Plan, o actors.StartProcess) {
 	m.plans[fence] = plan
 	o.Run = &orrerypb.RunAttempt{Attempt: &orrerypb.AttemptRef{Fence: uint64(fence)}}
 	m.sup.Start(o)
@@ -101,7 +101,7 @@ func (m *machine) heard() string {
 	return strings.Join(b, ", ")
 }
 
-func resultText(r orrery.Result) string {
+func resultText(r execution.Result) string {
 	if r.Succeeded {
 		return "ok"
 	}

@@ -17,8 +17,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/netsim"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -50,7 +50,7 @@ type Supervisor struct {
 	host      Host
 	chance    *rand.Rand
 	plan      func(*orrerypb.RunAttempt) Plan
-	processes map[orrery.Fence]*Process
+	processes map[execution.Fence]*Process
 	until     time.Duration // end of the lease, by Boot; 0 if there is none yet
 	agents    []uint64      // incarnations since the machine started
 	answers   []answer      // messages on their way to the agent, in order
@@ -64,7 +64,7 @@ var _ actors.Supervisor = (*Supervisor)(nil)
 
 // New returns a supervisor without processes. It calls plan once for each process.
 func New(host Host, chance *rand.Rand, plan func(*orrerypb.RunAttempt) Plan) *Supervisor {
-	return &Supervisor{host: host, chance: chance, plan: plan, processes: map[orrery.Fence]*Process{}}
+	return &Supervisor{host: host, chance: chance, plan: plan, processes: map[execution.Fence]*Process{}}
 }
 
 // Start starts a process. A known fence is not started again; it gets the same answer as before. If the
@@ -82,7 +82,7 @@ func (s *Supervisor) Start(order actors.StartProcess) {
 	s.processes[fence] = p
 	took := s.draw(startLatency)
 	if s.cutOff(p) {
-		s.end(p, orrery.ReasonCutOff, 0)
+		s.end(p, execution.ReasonCutOff, 0)
 		return
 	}
 	p.at(s.host, took, func() { s.begin(p) })
@@ -102,16 +102,16 @@ func (s *Supervisor) late(p *Process) bool {
 func (s *Supervisor) begin(p *Process) {
 	switch {
 	case s.cutOff(p):
-		s.end(p, orrery.ReasonCutOff, 0)
+		s.end(p, execution.ReasonCutOff, 0)
 		return
 	case s.late(p):
-		s.end(p, orrery.ReasonStartDeadline, 0)
+		s.end(p, execution.ReasonStartDeadline, 0)
 		return
 	case s.faults != (Faults{}):
 		s.obstruct(p)
 		return
 	case p.plan.StartFails:
-		s.end(p, orrery.ReasonStartFailed, exitNotStarted)
+		s.end(p, execution.ReasonStartFailed, exitNotStarted)
 		return
 	}
 	p.step = running
@@ -123,7 +123,7 @@ func (s *Supervisor) begin(p *Process) {
 	p.left = p.plan.Takes
 	s.work(p)
 	if p.timeout > 0 {
-		p.at(s.host, p.timeout, func() { s.End(p.fence, orrery.ReasonTimeout) })
+		p.at(s.host, p.timeout, func() { s.End(p.fence, execution.ReasonTimeout) })
 	}
 	s.watch(p)
 }
@@ -165,7 +165,7 @@ func (s *Supervisor) Kill() bool {
 		return false
 	}
 	p := run[netsim.Below(s.chance, uint64(len(run)))]
-	s.end(p, cmp.Or(p.reason, orrery.ReasonExit), exitKILL)
+	s.end(p, cmp.Or(p.reason, execution.ReasonExit), exitKILL)
 	return true
 }
 
@@ -173,7 +173,7 @@ func (s *Supervisor) Kill() bool {
 func (s *Supervisor) ShutDown() {
 	for _, p := range s.sorted() {
 		if p.step < recording {
-			s.end(p, cmp.Or(p.reason, orrery.ReasonShutdown), exitKILL)
+			s.end(p, cmp.Or(p.reason, execution.ReasonShutdown), exitKILL)
 		}
 	}
 }
@@ -184,15 +184,15 @@ func (s *Supervisor) exit(p *Process) {
 	case p.reason != "":
 		s.end(p, p.reason, cmp.Or(p.plan.ExitCode, exitTERM))
 	case p.plan.ExitCode == 0:
-		s.end(p, orrery.ReasonNone, 0)
+		s.end(p, execution.ReasonNone, 0)
 	default:
-		s.end(p, orrery.ReasonExit, p.plan.ExitCode)
+		s.end(p, execution.ReasonExit, p.plan.ExitCode)
 	}
 }
 
 // End sends TERM, and KILL after the process's grace period. A process that has not started will not start. The first
 // reason counts; later calls change nothing.
-func (s *Supervisor) End(fence orrery.Fence, reason orrery.Reason) {
+func (s *Supervisor) End(fence execution.Fence, reason execution.Reason) {
 	p, ok := s.processes[fence]
 	if !ok || p.step >= recording || p.reason != "" {
 		return
@@ -236,7 +236,7 @@ func (s *Supervisor) Jobs() (jobs []string) {
 }
 
 // SetLeased sets whether a process ends with the lease.
-func (s *Supervisor) SetLeased(fence orrery.Fence, leased bool) {
+func (s *Supervisor) SetLeased(fence execution.Fence, leased bool) {
 	if p, ok := s.processes[fence]; ok {
 		p.leased = leased
 		s.watch(p)
@@ -255,12 +255,12 @@ func (s *Supervisor) watch(p *Process) {
 	switch {
 	case left <= 0:
 		if p.reason == "" {
-			p.reason = orrery.ReasonCutOff
+			p.reason = execution.ReasonCutOff
 		}
 		s.end(p, p.reason, exitKILL)
 		return
 	case left <= p.grace:
-		s.End(p.fence, orrery.ReasonCutOff)
+		s.End(p.fence, execution.ReasonCutOff)
 	default:
 		left -= p.grace
 	}
@@ -268,12 +268,12 @@ func (s *Supervisor) watch(p *Process) {
 }
 
 // end records the end of a process. The agent is notified once that is durable.
-func (s *Supervisor) end(p *Process, reason orrery.Reason, code int) {
+func (s *Supervisor) end(p *Process, reason execution.Reason, code int) {
 	p.stop()
 	p.step = recording
 	p.Result.Reason = reason
 	p.Result.ExitCode = code
-	p.Result.Succeeded = reason == orrery.ReasonNone
+	p.Result.Succeeded = reason == execution.ReasonNone
 	p.Result.Finished = s.host.Wall()
 	if p.ran {
 		p.Result.Finished = p.Result.Started.Add(s.host.Boot() - p.startedAt)
@@ -338,7 +338,7 @@ func (s *Supervisor) dropAnswers() {
 }
 
 // Forget removes an ended process.
-func (s *Supervisor) Forget(fence orrery.Fence) {
+func (s *Supervisor) Forget(fence execution.Fence) {
 	if p, ok := s.processes[fence]; ok && p.step == ended {
 		delete(s.processes, fence)
 	}
@@ -374,7 +374,7 @@ func (s *Supervisor) Former(incarnation uint64) []uint64 {
 }
 
 // Run returns the RunAttempt of a known process, or nil.
-func (s *Supervisor) Run(fence orrery.Fence) *orrerypb.RunAttempt {
+func (s *Supervisor) Run(fence execution.Fence) *orrerypb.RunAttempt {
 	if p, ok := s.processes[fence]; ok {
 		return p.Run
 	}
@@ -464,10 +464,10 @@ type Plan struct {
 // Only ended processes survive a power loss.
 type Process struct {
 	Run       *orrerypb.RunAttempt
-	Result    orrery.Result // once it has ended
-	PowerLost bool          // its end was lost with the power and will never be reported
+	Result    execution.Result // once it has ended
+	PowerLost bool             // its end was lost with the power and will never be reported
 
-	fence     orrery.Fence
+	fence     execution.Fence
 	plan      Plan
 	step      step
 	startedAt time.Duration // by Boot
@@ -476,13 +476,13 @@ type Process struct {
 	leased    bool
 	grace     time.Duration
 	timeout   time.Duration
-	reason    orrery.Reason // why it was ended; the first reason counts
-	timers    []func()      // stop functions of its timers
-	left      time.Duration // work remaining at since, at normal speed
-	since     time.Duration // by Boot
-	endedAt   time.Duration // by Boot; when its end was recorded
-	stopWork  func()        // cancels its natural exit; nil if it hangs
-	stopWatch func()        // cancels the next check of the lease
+	reason    execution.Reason // why it was ended; the first reason counts
+	timers    []func()         // stop functions of its timers
+	left      time.Duration    // work remaining at since, at normal speed
+	since     time.Duration    // by Boot
+	endedAt   time.Duration    // by Boot; when its end was recorded
+	stopWork  func()           // cancels its natural exit; nil if it hangs
+	stopWatch func()           // cancels the next check of the lease
 }
 
 // step is the state of a process.
@@ -550,8 +550,8 @@ const (
 
 // tail returns the end of an output that production would keep for chains.
 func tail(output []byte) (kept []byte, truncated bool) {
-	if len(output) <= orrery.MaxChainOutput {
+	if len(output) <= execution.MaxChainOutput {
 		return output, false
 	}
-	return output[len(output)-orrery.MaxChainOutput:], true
+	return output[len(output)-execution.MaxChainOutput:], true
 }

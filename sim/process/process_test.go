@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 const seeds = 200 // per rule, because the model's latencies are random
@@ -215,7 +215,7 @@ func TestResult(t *testing.T) {
 	long := bytes.Repeat([]byte("0123456789"), 1000)
 	m := newMachine(1)
 	m.order(1, Plan{Takes: s, Output: long}, graced(s))
-	m.order(2, Plan{Takes: s, Output: long[:orrery.MaxChainOutput]}, graced(s))
+	m.order(2, Plan{Takes: s, Output: long[:execution.MaxChainOutput]}, graced(s))
 	m.order(3, Plan{StartFails: true, Output: long}, graced(s))
 	m.until(time.Minute)
 	found := m.sup.Found()
@@ -224,10 +224,10 @@ func TestResult(t *testing.T) {
 	if !r.Started.Equal(epoch.Add(m.began[1][0])) || r.Finished.Sub(r.Started) != s {
 		t.Errorf("ran from %v to %v, started at %v and takes %v", r.Started, r.Finished, m.began[1][0], s)
 	}
-	if !r.Truncated || !bytes.Equal(r.Output, long[len(long)-orrery.MaxChainOutput:]) {
+	if !r.Truncated || !bytes.Equal(r.Output, long[len(long)-execution.MaxChainOutput:]) {
 		t.Errorf("of a long output: %d bytes, truncated %v", len(r.Output), r.Truncated)
 	}
-	if r = found[1].Ended; r.Truncated || len(r.Output) != orrery.MaxChainOutput {
+	if r = found[1].Ended; r.Truncated || len(r.Output) != execution.MaxChainOutput {
 		t.Errorf("of an output that fits: %d bytes, truncated %v", len(r.Output), r.Truncated)
 	}
 	if r = found[2].Ended; len(r.Output) != 0 || !r.Started.IsZero() || r.Finished.IsZero() {

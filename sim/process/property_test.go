@@ -7,8 +7,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/netsim/worldtest"
@@ -18,9 +18,9 @@ import (
 // its guarantees after each step.
 func TestPromises(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		d := &drive{machine: newMachine(rapid.Uint64().Draw(t, "seed")), delivered: map[orrery.Fence]bool{}}
-		fence := func() orrery.Fence {
-			return orrery.Fence(rapid.IntRange(1, max(1, d.fences)).Draw(t, "fence"))
+		d := &drive{machine: newMachine(rapid.Uint64().Draw(t, "seed")), delivered: map[execution.Fence]bool{}}
+		fence := func() execution.Fence {
+			return execution.Fence(rapid.IntRange(1, max(1, d.fences)).Draw(t, "fence"))
 		}
 		span := func(hi time.Duration) time.Duration {
 			return time.Duration(rapid.Int64Range(0, int64(hi)).Draw(t, "span"))
@@ -28,7 +28,7 @@ func TestPromises(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){
 			"start": func(t *rapid.T) {
 				d.fences++
-				d.start(orrery.Fence(d.fences), Plan{
+				d.start(execution.Fence(d.fences), Plan{
 					Takes:       span(5 * s),
 					Hangs:       rapid.Bool().Draw(t, "hangs"),
 					IgnoresTERM: rapid.Bool().Draw(t, "ignores TERM"),
@@ -57,23 +57,23 @@ func TestPromises(t *testing.T) {
 // drive is a machine with its history.
 type drive struct {
 	machine   *machine
-	fences    int                   // fences issued so far
-	delivered map[orrery.Fence]bool // the agent was notified of the end
-	heard     int                   // messages checked so far
+	fences    int                      // fences issued so far
+	delivered map[execution.Fence]bool // the agent was notified of the end
+	heard     int                      // messages checked so far
 }
 
-func (d *drive) start(fence orrery.Fence, plan Plan, o actors.StartProcess) {
+func (d *drive) start(fence execution.Fence, plan Plan, o actors.StartProcess) {
 	d.machine.order(fence, plan, o)
 }
 
 // startAgain repeats a known start, with a plan that would be noticed if it were used.
-func (d *drive) startAgain(fence orrery.Fence) {
+func (d *drive) startAgain(fence execution.Fence) {
 	if p := d.machine.sup.processes[fence]; p != nil {
 		d.machine.order(fence, p.plan, actors.StartProcess{Timeout: 1, Grace: 1})
 	}
 }
 
-func (d *drive) forget(fence orrery.Fence) {
+func (d *drive) forget(fence execution.Fence) {
 	if d.delivered[fence] {
 		d.machine.sup.Forget(fence)
 		delete(d.delivered, fence)
@@ -91,9 +91,9 @@ func (d *drive) pass(t *rapid.T, span time.Duration) {
 
 func (d *drive) boot(t *rapid.T) {
 	d.machine.down = false
-	var last orrery.Fence
+	var last execution.Fence
 	for _, f := range d.machine.sup.Found() {
-		fence := orrery.Fence(f.Run.GetAttempt().GetFence())
+		fence := execution.Fence(f.Run.GetAttempt().GetFence())
 		if fence <= last {
 			t.Fatalf("found %d after %d", fence, last)
 		}
@@ -165,11 +165,11 @@ func TestSameSeedSameProcesses(t *testing.T) {
 		m := newMachine(seed)
 		var lines []string
 		for i := range 300 {
-			fence := orrery.Fence(i + 1)
+			fence := execution.Fence(i + 1)
 			m.sup.SetLease(m.Now + 3*s)
 			m.order(fence, Plan{Takes: time.Duration(i%7) * s, IgnoresTERM: i%3 == 0}, leased(s))
 			m.until(m.Now + 400*ms)
-			m.sup.End(orrery.Fence(i/2), "user")
+			m.sup.End(execution.Fence(i/2), "user")
 			if i%50 == 49 {
 				lines = append(lines, m.found())
 				m.powerLoss()

@@ -3,7 +3,8 @@ package promise
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -85,7 +86,7 @@ func (t *checker) checkAnswer(r *Request, effects []effect, seen *Commit) {
 		args = append([]any{r.Client, moment(r.Answered), r.Request.GetRequestId(), requestText(r.Request)}, args...)
 		t.violation(r.Answered, "%s got the answer at %s that request %s (%s) "+format, args...)
 	}
-	switch code := orrery.Code(answer.GetCode()); {
+	switch code := check.Code(answer.GetCode()); {
 	case code == "" && len(effects) == 0 && t.hadNothingToCancel(r):
 	case code == "" && seen == nil:
 		fail("is done, but it was never committed")
@@ -94,7 +95,7 @@ func (t *checker) checkAnswer(r *Request, effects []effect, seen *Commit) {
 	case code == "" && answer.GetChanged():
 		t.checkDone(r, effects, fail)
 	case code == "":
-	case code == orrery.Unknown || code == orrery.Internal:
+	case code == check.Unknown || code == check.Internal:
 	case !r.Doubtful && len(effects) > 0:
 		fail("did not happen (%s), but it took effect at index %d", code, effects[0].commit.Index)
 	}
@@ -131,13 +132,13 @@ func (t *checker) checkDone(r *Request, effects []effect, fail func(string, ...a
 		if asked := r.Request.GetCancelBackfill().GetId(); reported.GetExecution() != asked {
 			fail("cancelled backfill %d, and not %d", reported.GetExecution(), asked)
 		}
-	case reported.GetExecution() != 0 && !t.exists(orrery.ExecutionID(reported.GetExecution())):
+	case reported.GetExecution() != 0 && !t.exists(execution.ID(reported.GetExecution())):
 		fail("created execution %d, which does not exist", reported.GetExecution())
 	}
 }
 
 // exists reports whether the log has created an execution, or the history has begun with it open.
-func (t *checker) exists(id orrery.ExecutionID) bool {
+func (t *checker) exists(id execution.ID) bool {
 	return t.ledger().byID[id] != nil || (t.Opening != nil && slices.Contains(t.Opening.Open, id))
 }
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // The events of approvals.
@@ -22,7 +22,7 @@ type approval struct {
 }
 
 // approves enters an approval, if a command of the commit has given it.
-func (r *reader) approves(x *execution) {
+func (r *reader) approves(x *executionFacts) {
 	for i, command := range r.commit.Entry.GetCommands() {
 		if yes := command.GetApprove(); yes.GetExecution() == uint64(x.id) && !yes.GetReject() && effective(r.commit, i) {
 			x.approval = approval{r.point, command.GetAuthor().GetWho(), x.version}
@@ -51,7 +51,7 @@ func approved(t *checker) {
 }
 
 // gotMembers returns from when on nothing could hold or edit an execution.
-func (x *execution) gotMembers() point {
+func (x *executionFacts) gotMembers() point {
 	switch {
 	case x.pinned:
 		return x.released
@@ -62,14 +62,14 @@ func (x *execution) gotMembers() point {
 }
 
 // approvalFault says why the last approval of an execution does not allow it to start, or returns "".
-func (t *checker) approvalFault(x *execution, rule orrery.Approval) string {
+func (t *checker) approvalFault(x *executionFacts, rule job.Approval) string {
 	yes, parents := x.approval, t.parentsOf(x)
 	switch {
 	case !yes.before(x.gotMembers()):
 		return "nobody had approved it"
 	case yes.version.proposal() != x.version.proposal():
 		return fmt.Sprintf("version %d was approved, and it ran version %d", yes.version.number, x.version.number)
-	case slices.ContainsFunc(parents, func(parent *execution) bool { return yes.before(parent.created) }):
+	case slices.ContainsFunc(parents, func(parent *executionFacts) bool { return yes.before(parent.created) }):
 		return "a repair had replaced its parent since the approval"
 	case rule.SecondPerson && (yes.by == "" || t.hasStarted(yes.by, x)):
 		return fmt.Sprintf("%q, who approved it, was no second person", yes.by)
@@ -85,13 +85,13 @@ func (v *version) proposal() string {
 }
 
 // hasStarted reports whether a person has asked for an execution, the one that it repeats, or one before it.
-func (t *checker) hasStarted(person string, x *execution) bool {
+func (t *checker) hasStarted(person string, x *executionFacts) bool {
 	return x.author == person || (x.repairs != nil && x.repairs.author == person) ||
-		slices.ContainsFunc(t.parentsOf(x), func(parent *execution) bool { return parent.author == person })
+		slices.ContainsFunc(t.parentsOf(x), func(parent *executionFacts) bool { return parent.author == person })
 }
 
 // unansweredTooLong reports whether an execution had waited for an approval as long as it may when it was skipped.
-func (t *checker) unansweredTooLong(x *execution) bool {
+func (t *checker) unansweredTooLong(x *executionFacts) bool {
 	setBack := x.closed.back - x.asked.back // a step back does not prolong the wait
 	waited := max(time.Duration(x.closed.stamp-x.asked.stamp)+setBack, x.closed.at-x.asked.wrote)
 	limit := x.skippedBy.def.Approval.Limit() - t.Config.WithDefaults().MaxClockSkew

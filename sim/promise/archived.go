@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -16,7 +16,7 @@ import (
 type Archive struct {
 	Writes []ArchiveWrite
 	Outbox []*orrerypb.ArchiveRow // at the end, but for audit entries
-	Kept   []orrery.ExecutionID   // the closed executions in the state at the end
+	Kept   []execution.ID         // the closed executions in the state at the end
 
 	open   []*orrerypb.ExecutionRecord // at the end
 	copied bool                        // it is on at the end, and no history remains to be copied
@@ -52,7 +52,7 @@ func (a *Archive) finish(replica *store.State) {
 		Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{}},
 	}).Executions {
 		if x.Outcome != 0 {
-			a.Kept = append(a.Kept, orrery.ExecutionID(x.Id))
+			a.Kept = append(a.Kept, execution.ID(x.Id))
 		}
 	}
 }

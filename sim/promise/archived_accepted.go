@@ -3,7 +3,8 @@ package promise
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -86,7 +87,7 @@ func acceptanceOf(e *orrerypb.Event) (a acceptance, what string) {
 	case kind == store.EventBookingCancelled:
 		a.key = e.GetName()
 		what = "the cancellation of " + a.key
-	case kind == store.EventExecutionCreated && orrery.CauseKind(e.GetCause()) == orrery.CauseManual:
+	case kind == store.EventExecutionCreated && execution.CauseKind(e.GetCause()) == execution.CauseManual:
 		a.execution = e.GetExecution()
 		what = "a manual run"
 	}
@@ -95,8 +96,8 @@ func acceptanceOf(e *orrerypb.Event) (a acceptance, what string) {
 
 // keepsNoHistory reports whether the job of an event has ever asked not to be recorded.
 func (t *checker) keepsNoHistory(e *orrerypb.Event) bool {
-	for _, v := range t.ledger().byUID[orrery.UID(e.GetUid())].versions {
-		if v.def.History == orrery.NoHistory {
+	for _, v := range t.ledger().byUID[job.UID(e.GetUid())].versions {
+		if v.def.History == job.NoHistory {
 			return true
 		}
 	}

@@ -5,19 +5,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // busy is ten minutes of a cluster with 3 000 executions, a tenth of them with a child.
 func busy(b testing.TB) *model {
 	m := newModel(b)
 	for n := range 9 {
-		m.put(orrery.Job{
+		m.put(job.Job{
 			Name: fmt.Sprint("job", n), Schedule: "@every 2s", Executor: "shell",
-			Overlap: orrery.Overlap(n % 4), Retry: orrery.Retry{Max: 2},
+			Overlap: job.Overlap(n % 4), Retry: job.Retry{Max: 2},
 		})
 	}
-	m.put(orrery.Job{Name: "child", Needs: []orrery.Need{{Job: "job8"}}, Executor: "shell"})
+	m.put(job.Job{Name: "child", Needs: []job.Need{{Job: "job8"}}, Executor: "shell"})
 	m.until(10*time.Minute - CalmBound(m.Config, Params{}) - 15*time.Second)
 	m.heal()
 	return m

@@ -7,7 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -19,24 +22,24 @@ type booking struct {
 	version   *version // current then
 	former    *booking // with the same key; nil: none
 	withdrawn point    // cancelled or replaced
-	runs      []*execution
+	runs      []*executionFacts
 	held      bool // it may have run before a restore, and waits for a person
 }
 
 // standsIn reports whether an execution only stands for a booking that was held in the same entry. It never runs.
-func (x *execution) standsIn() bool {
+func (x *executionFacts) standsIn() bool {
 	return x.booking != nil && x.booking.held && x.booking.at == x.closed.at && len(x.attempts) == 0 &&
-		x.outcome == orrery.OutcomeSkipped && x.reason == orrery.ReasonRestored
+		x.outcome == execution.OutcomeSkipped && x.reason == execution.ReasonRestored
 }
 
 // endHold lets the undone work of a held booking go, which is released, discarded or replaced. b may be nil.
-func (r *reader) endHold(j *job, b *booking) {
+func (r *reader) endHold(j *jobFacts, b *booking) {
 	j.backlog.remove(func(u *undone) bool { return u.x.booking == b && u.x.standsIn() })
 	j.backlog.count(r.commit.Index)
 }
 
 // source returns the request of an execution's booking, or nil.
-func (x *execution) source() *orrerypb.BookRequest {
+func (x *executionFacts) source() *orrerypb.BookRequest {
 	if x.booking == nil {
 		return nil
 	}
@@ -44,7 +47,7 @@ func (x *execution) source() *orrerypb.BookRequest {
 }
 
 // booked enters a booking. Its request is the first one for its key that changed the state in this commit.
-func (r *reader) booked(j *job, e *orrerypb.Event) {
+func (r *reader) booked(j *jobFacts, e *orrerypb.Event) {
 	b := &booking{point: r.point, due: e.GetDueNs(), version: j.current(), former: j.keys[e.GetName()]}
 	i := slices.IndexFunc(r.books, func(q *orrerypb.BookRequest) bool {
 		return q.GetName() == j.name && q.GetKey() == e.GetName()
@@ -54,10 +57,10 @@ func (r *reader) booked(j *job, e *orrerypb.Event) {
 		r.books = slices.Delete(r.books, i, i+1)
 		b.due = cmp.Or(b.request.GetAtNs(), r.stamp)
 	}
-	switch orrery.Reason(e.GetReason()) {
-	case orrery.ReasonRestored:
+	switch execution.Reason(e.GetReason()) {
+	case execution.ReasonRestored:
 		b.held = b.request.GetSource() != "" || (b.request != nil && r.isUnread)
-	case orrery.ReasonReplaced:
+	case execution.ReasonReplaced:
 		b.held = b.former == nil || b.former.held // one from before the history may be held
 	}
 	r.endHold(j, b.former)
@@ -72,7 +75,7 @@ func (r *reader) booked(j *job, e *orrerypb.Event) {
 // job has room, and that each complete file and each message is booked once.
 func booked(t *checker) {
 	if t.Opening != nil {
-		isBooked := func(x *execution) bool { return x.cause == orrery.CauseBooking }
+		isBooked := func(x *executionFacts) bool { return x.cause == execution.CauseBooking }
 		if t.comparison() == nil && slices.ContainsFunc(t.ledger().executions, isBooked) {
 			t.noteOnce("earlier keys are not known")
 		}
@@ -107,8 +110,8 @@ func booked(t *checker) {
 
 // checkConfirmed checks that the key of a successful request is known, with the execution in the answer.
 func (t *checker) checkConfirmed(r *orrerypb.BookRequest, answer *orrerypb.Answer, at time.Duration) {
-	j := t.ledger().byUID[orrery.UID(answer.GetUid())]
-	run := t.ledger().byID[orrery.ExecutionID(answer.GetExecution())]
+	j := t.ledger().byUID[job.UID(answer.GetUid())]
+	run := t.ledger().byID[execution.ID(answer.GetExecution())]
 	for run != nil && run.repairs != nil { // a booking follows its repairs
 		run = run.repairs
 	}
@@ -129,7 +132,7 @@ func repeatsBooking(r, former *orrerypb.BookRequest) bool {
 
 // withoutRoom returns when a job was disabled, or had as many executions as its overlap policy allows. Without a limit,
 // that is a hundred bookings that wait for members.
-func (t *checker) withoutRoom(j *job) (all []span) {
+func (t *checker) withoutRoom(j *jobFacts) (all []span) {
 	until := t.orEnd(j.deleted).at
 	for _, v := range slices.Backward(j.versions) {
 		limit, edges := limitOf(v), map[time.Duration]int{v.at: 0}
@@ -181,7 +184,7 @@ func (w *timekeeping) bookingFault(b *booking, blocked spans) string {
 		max(former.request.GetAtNs(), b.request.GetAtNs()) > b.stamp:
 		// It is replaced.
 	case former != nil && former.withdrawn != b.point && former.request.GetSource() == "": // it was cancelled
-	case former != nil && time.Duration(b.stamp-former.stamp) < orrery.BookingKept &&
+	case former != nil && time.Duration(b.stamp-former.stamp) < job.BookingKept &&
 		!w.unknowable.touch(former.at, b.at):
 		return "repeats the one made at " + Moment(former.at)
 	}
@@ -202,7 +205,7 @@ func (w *timekeeping) bookingFault(b *booking, blocked spans) string {
 	case v == nil || v.def.Disabled || w.ledger().pausedAt(v, end) || w.ledger().schedulerPausedAt(end):
 		return "started at " + Moment(end.at) + ", while its job was paused or disabled"
 	case w.orEnd(x.firstPermitted()).at > end.at && x.holds == nil &&
-		x.reason != orrery.ReasonStartDeadline && x.reason != orrery.ReasonOver:
+		x.reason != execution.ReasonStartDeadline && x.reason != execution.ReasonOver:
 		return "became an execution at " + Moment(end.at) + ", when its job had no room"
 	case x.chosen != nil && member != "" && x.chosen[0] != member &&
 		(x.pinned || w.couldTake(member, x)):
@@ -217,7 +220,7 @@ func (w *timekeeping) bookingFault(b *booking, blocked spans) string {
 }
 
 // couldTake reports whether a member suited an execution when that was placed, and had neither a fault nor a pause.
-func (w *timekeeping) couldTake(member string, x *execution) bool {
+func (w *timekeeping) couldTake(member string, x *executionFacts) bool {
 	m, p := w.member(member), x.firstAssigned()
 	return w.suits(m, x.version, p) && !w.excused.touch(p.wrote, p.at) &&
 		w.pausedBetween(m.coveredBy, p.wrote-w.late, p.at) == nil
@@ -225,7 +228,7 @@ func (w *timekeeping) couldTake(member string, x *execution) bool {
 
 // checkSources checks that files and messages are booked, and messages before they are acknowledged. That is due for
 // all that each version of the job has selected since it arrived. It leaves out deleted jobs.
-func (w *timekeeping) checkSources(j *job, blocked spans) {
+func (w *timekeeping) checkSources(j *jobFacts, blocked spans) {
 	const scans = 15 * time.Second // to notice a file, and to see that it has settled
 	if j.deleted.happened() {
 		return
@@ -245,18 +248,18 @@ func (w *timekeeping) checkSources(j *job, blocked spans) {
 	last := j.current()
 	for _, trigger := range last.def.Triggers {
 		for _, f := range w.Files {
-			first := j.selectsSince(func(t orrery.Trigger) bool {
+			first := j.selectsSince(func(t job.Trigger) bool {
 				matches, _ := path.Match(t.Options["file"], f.Path)
 				return matches
 			})
 			seen := slices.ContainsFunc(f.Members, func(m string) bool { return watches(w.member(m)) })
-			if trigger.Kind == orrery.TriggerFile && first != nil && seen && f.Begun > first.at+w.skew &&
+			if trigger.Kind == option.TriggerFile && first != nil && seen && f.Begun > first.at+w.skew &&
 				f.Complete >= 0 && !w.unknowable.touch(first.at, f.Complete) {
 				settle, _ := time.ParseDuration(cmp.Or(trigger.Options["settle"], "10s"))
 				w.checkFileBooked(j, f, settle+scans, ends)
 			}
 		}
-		first := j.selectsSince(func(t orrery.Trigger) bool { return t.Options["topic"] == trigger.Options["topic"] })
+		first := j.selectsSince(func(t job.Trigger) bool { return t.Options["topic"] == trigger.Options["topic"] })
 		watched, reachable := slices.ContainsFunc(w.trusted(), watches), trigger.Options["brokerAddress"] == Broker
 		for _, m := range w.Messages {
 			if m.Topic != trigger.Options["topic"] {
@@ -278,7 +281,7 @@ func (w *timekeeping) checkSources(j *job, blocked spans) {
 }
 
 // selectsSince returns the version since which a job has always had a matching trigger, or nil if it has none now.
-func (j *job) selectsSince(matches func(orrery.Trigger) bool) (first *version) {
+func (j *jobFacts) selectsSince(matches func(job.Trigger) bool) (first *version) {
 	for _, v := range slices.Backward(j.versions) {
 		if !slices.ContainsFunc(v.def.Triggers, matches) {
 			break
@@ -288,7 +291,7 @@ func (j *job) selectsSince(matches func(orrery.Trigger) bool) (first *version) {
 	return first
 }
 
-func (j *job) bookedSince(at time.Duration) bool {
+func (j *jobFacts) bookedSince(at time.Duration) bool {
 	return j.bookings != nil && j.bookings[len(j.bookings)-1].at >= at
 }
 
@@ -300,7 +303,7 @@ func (t *checker) watches(m Member, v *version) bool {
 
 // checkFiles checks that a path has no more bookings than it has had complete files. For a job that runs on all
 // members, each member counts its own.
-func (t *checker) checkFiles(j *job) {
+func (t *checker) checkFiles(j *jobFacts) {
 	for i, b := range j.bookings {
 		source := b.request.GetSource()
 		member := b.request.GetMember()
@@ -309,7 +312,7 @@ func (t *checker) checkFiles(j *job) {
 		for _, f := range t.Files {
 			if f.Path == source && slices.Contains(f.Members, member) && 0 <= f.Complete && f.Complete <= b.at {
 				left++
-				if b.version.def.Placement(b.version.config).Targets != orrery.TargetsAll && len(f.Members) > len(sharing) {
+				if b.version.def.Placement(b.version.config).Targets != placement.TargetsAll && len(f.Members) > len(sharing) {
 					sharing = f.Members
 				}
 			}
@@ -334,7 +337,7 @@ const slowScan = 4 * time.Second
 
 // checkFileBooked checks that a complete file is booked within some time of a calm cluster, member and folder, unless
 // it is deleted before. It settles anew after an edit.
-func (w *timekeeping) checkFileBooked(j *job, f File, within, ends time.Duration) {
+func (w *timekeeping) checkFileBooked(j *jobFacts, f File, within, ends time.Duration) {
 	w.checks++
 	excused := join(append(w.faultPeriods(func(fault *Fault) bool {
 		return stopsMembers(fault) &&

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -144,11 +144,12 @@ func newLoads(h *History) *loads {
 			held:    h.longestClog(),
 		},
 	}
-	closed, notable := map[*job]int{}, map[*job]int{}
+	closed, notable := map[*jobFacts]int{}, map[*jobFacts]int{}
 	for _, x := range led.executions {
 		if x.closed.happened() {
 			closed[x.job]++
-			if x.outcome != orrery.OutcomeSucceeded || x.cause == orrery.CauseRepair || x.cause == orrery.CauseCatchUp {
+			if x.outcome != execution.OutcomeSucceeded || x.cause == execution.CauseRepair ||
+				x.cause == execution.CauseCatchUp {
 				// A catch-up may have been reported as missed.
 				notable[x.job]++
 			}
@@ -256,7 +257,7 @@ func (h *History) longestClog() int {
 
 // retained returns the executions that the replica has at the end. It returns none if the history cannot exceed its
 // limits, as in most runs.
-func (h *History) retained(replica *store.State) (ids []orrery.ExecutionID) {
+func (h *History) retained(replica *store.State) (ids []execution.ID) {
 	cfg := h.Config.WithDefaults()
 	if h.End < cfg.HistoryMaxAge && replica.Meta().GetHistoryBytes() <= cfg.HistoryMaxBytes {
 		return nil
@@ -265,7 +266,7 @@ func (h *History) retained(replica *store.State) (ids []orrery.ExecutionID) {
 		Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Ascending: true}},
 	})
 	for _, x := range all.GetExecutions() {
-		ids = append(ids, orrery.ExecutionID(x.GetId()))
+		ids = append(ids, execution.ID(x.GetId()))
 	}
 	return ids
 }
@@ -278,7 +279,7 @@ func (t *checker) checkRetention() {
 	}
 	t.checks++
 	cfg, swept := t.Config.WithDefaults(), t.End-janitorDelay-t.leaderless(t.End)
-	young := func(x *execution) bool { // perhaps only by a clock that was ahead
+	young := func(x *executionFacts) bool { // perhaps only by a clock that was ahead
 		return max(x.closed.at, t.wall(x.closed.stamp)) >= swept-cfg.HistoryMaxAge
 	}
 	bytes := int64(0)
@@ -308,9 +309,9 @@ func (t *checker) checkRetention() {
 }
 
 // withSkipsAfter returns x and the executions that may share its record: skips in a row do, if they have one reason.
-func (x *execution) withSkipsAfter() []*execution {
+func (x *executionFacts) withSkipsAfter() []*executionFacts {
 	rest, n := x.job.executions[slices.Index(x.job.executions, x):], 1
-	for n < len(rest) && x.outcome == orrery.OutcomeSkipped &&
+	for n < len(rest) && x.outcome == execution.OutcomeSkipped &&
 		rest[n].outcome == x.outcome && rest[n].reason == x.reason {
 		n++
 	}

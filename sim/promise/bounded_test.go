@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 func TestBounded(t *testing.T) {
@@ -151,7 +151,7 @@ func TestLogMatching(t *testing.T) {
 		}), violation: "with content 0000000000001004; m1 wrote content 0000000000001003"},
 	})
 	m := newModel(t)
-	m.put(orrery.Job{Name: "a", Schedule: "@manually", Executor: "shell"})
+	m.put(job.Job{Name: "a", Schedule: "@manually", Executor: "shell"})
 	m.Logged = nil
 	if v := m.check("log-matching", Params{}); v.Judged != 0 || !v.Kept() {
 		t.Errorf("without logs: %+v", v)

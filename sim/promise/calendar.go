@@ -19,7 +19,7 @@ func calendar(t *checker) {
 // calendarWalk follows the due times of one job.
 type calendarWalk struct {
 	*checker
-	job     *job
+	job     *jobFacts
 	version *version   // current; nil: none so far
 	oracle  *timetable // nil: the schedule is invalid
 	latest  int64      // decided so far

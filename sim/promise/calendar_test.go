@@ -4,14 +4,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 // around runs through a DST transition in Berlin, from some time before it to some time after.
-func around(turned time.Time, jobs ...orrery.Job) func(*model) {
+func around(turned time.Time, jobs ...job.Job) func(*model) {
 	return func(m *model) {
 		m.until(turned.Add(-3 * time.Hour).Sub(epoch))
 		for _, j := range jobs {
@@ -26,11 +27,11 @@ func around(turned time.Time, jobs ...orrery.Job) func(*model) {
 func TestCalendar(t *testing.T) {
 	const s = time.Second
 	forward, back := time.Date(2026, 3, 29, 1, 0, 0, 0, time.UTC), time.Date(2026, 10, 25, 1, 0, 0, 0, time.UTC)
-	night := []orrery.Job{
+	night := []job.Job{
 		{Name: "shift", Schedule: "30 2 * * *"},
-		{Name: "skip", Schedule: "30 2 * * *", DST: orrery.DST{Gap: orrery.GapSkip}},
-		{Name: "last", Schedule: "30 2 * * *", DST: orrery.DST{Repeat: orrery.RepeatLast}},
-		{Name: "both", Schedule: "0,30 2 * * *", DST: orrery.DST{Repeat: orrery.RepeatBoth}},
+		{Name: "skip", Schedule: "30 2 * * *", DST: schedule.DST{Gap: schedule.GapSkip}},
+		{Name: "last", Schedule: "30 2 * * *", DST: schedule.DST{Repeat: schedule.RepeatLast}},
+		{Name: "both", Schedule: "0,30 2 * * *", DST: schedule.DST{Repeat: schedule.RepeatBoth}},
 		{Name: "each", Schedule: "*/20 * * * *"},
 		{Name: "every", Schedule: "@every 45m"},
 		{Name: "leap", Schedule: "0 0 29 2 *"},
@@ -38,7 +39,7 @@ func TestCalendar(t *testing.T) {
 	honest := func(change func(m *model)) func(*model) {
 		return func(m *model) {
 			m.put(backup)
-			m.with(orrery.Job{Name: "cron", Schedule: "*/15 * * * * *", Executor: "shell"}, 35*s)
+			m.with(job.Job{Name: "cron", Schedule: "*/15 * * * * *", Executor: "shell"}, 35*s)
 			m.toggle("cron", false)
 			m.until(50 * s)
 			m.toggle("cron", true)
@@ -54,19 +55,19 @@ func TestCalendar(t *testing.T) {
 	runCases(t, "calendar", map[string]testCase{
 		"fired, toggled, edited": {setup: honest(func(*model) {}), checks: 25},
 		"DST begins": {
-			setup: around(forward, append(night, orrery.Job{
+			setup: around(forward, append(night, job.Job{
 				Name:     "once",
 				Schedule: "@at 2026-03-29T02:30:00+01:00",
 			})...),
 			checks: 200,
 		},
 		"DST ends":                      {setup: around(back, night...), checks: 200},
-		"misfires skip the right spans": {setup: silentFor(misfires(orrery.MisfireAll), 5*s, 80*s), checks: 8},
+		"misfires skip the right spans": {setup: silentFor(misfires(schedule.MisfireAll), 5*s, 80*s), checks: 8},
 		"a due time is an hour early": {setup: func(m *model) {
-			around(back, orrery.Job{
+			around(back, job.Job{
 				Name:     "last",
 				Schedule: "30 2 * * *",
-				DST:      orrery.DST{Repeat: orrery.RepeatLast},
+				DST:      schedule.DST{Repeat: schedule.RepeatLast},
 			})(m)
 			m.events(changed(store.EventExecutionCreated, func(e *orrerypb.Event) { e.DueNs -= int64(time.Hour) }))
 		}, violation: `by the calendar "30 2 * * *" is due at 7033:30:00 then`},
@@ -89,16 +90,16 @@ func TestCalendar(t *testing.T) {
 		"other jobs are not checked": {setup: of(store.EventDecided, 2, func(e *orrerypb.Event) { e.NextNs = 0 }),
 			params: Params{Jobs: []string{"cron"}}, checks: 10},
 		"a span ends where nothing is due": {setup: func(m *model) {
-			silentFor(misfires(orrery.MisfireSkip), 5*s, 80*s)(m)
+			silentFor(misfires(schedule.MisfireSkip), 5*s, 80*s)(m)
 			m.events(changed(store.EventSkipped, func(e *orrerypb.Event) { e.SkippedToNs += int64(s) }))
 		}, violation: "was skipped up to 00:01:11"},
 		"a past due time that is the only one": {setup: func(m *model) {
 			m.until(20 * s)
-			m.with(orrery.Job{Name: "once", Schedule: "@at 2026-01-05T00:00:15Z", Executor: "shell"}, 40*s)
+			m.with(job.Job{Name: "once", Schedule: "@at 2026-01-05T00:00:15Z", Executor: "shell"}, 40*s)
 		}, checks: 3},
 		"one that passed long ago": {setup: func(m *model) {
 			m.until(20 * s)
-			once := wire.FromJob(orrery.Job{Name: "once", Schedule: "@at 2026-01-05T00:00:05Z", Executor: "shell"})
+			once := wire.FromJob(job.Job{Name: "once", Schedule: "@at 2026-01-05T00:00:05Z", Executor: "shell"})
 			m.ask(&orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: once}}},
 				&orrerypb.Command_PutJob{
 					PutJob: &orrerypb.PutJob{Job: once, Base: &orrerypb.JobBase{}, NextNs: epoch.Add(5 * s).UnixNano()},
@@ -108,7 +109,7 @@ func TestCalendar(t *testing.T) {
 }
 
 // silentFor keeps the leader from firing for a while.
-func silentFor(j orrery.Job, from, to time.Duration) func(*model) {
+func silentFor(j job.Job, from, to time.Duration) func(*model) {
 	return func(m *model) {
 		m.with(j, from)
 		m.idle(to)
@@ -119,7 +120,7 @@ func silentFor(j orrery.Job, from, to time.Duration) func(*model) {
 // TestCalendarIsCheap bounds the cost of three days of a job that is due every second.
 func TestCalendarIsCheap(t *testing.T) {
 	o, err := newTimetable(
-		orrery.Job{Schedule: "* * * * * *", Timezone: "Europe/Berlin"}, orrery.ClusterConfig{}, nil, epoch, 0,
+		job.Job{Schedule: "* * * * * *", Timezone: "Europe/Berlin"}, job.ClusterConfig{}, nil, epoch, 0,
 	)
 	if err != nil {
 		t.Fatal(err)
@@ -136,7 +137,7 @@ func TestCalendarIsCheap(t *testing.T) {
 
 func BenchmarkOracle(b *testing.B) {
 	o, err := newTimetable(
-		orrery.Job{Schedule: "* * * * * *", Timezone: "Europe/Berlin"}, orrery.ClusterConfig{}, nil, epoch, 0,
+		job.Job{Schedule: "* * * * * *", Timezone: "Europe/Berlin"}, job.ClusterConfig{}, nil, epoch, 0,
 	)
 	if err != nil {
 		b.Fatal(err)

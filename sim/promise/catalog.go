@@ -9,7 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -18,10 +22,10 @@ import (
 type catalog struct {
 	point
 	calendars  *calendars
-	pauses     map[string]orrery.Pause
+	pauses     map[string]pause.Pause
 	capacities map[string]int64 // of the cluster's resources
-	scopes     map[string]orrery.Scope
-	config     orrery.ClusterConfig
+	scopes     map[string]access.Scope
+	config     job.ClusterConfig
 }
 
 // calendars has the entries of all calendars, for the due times after an edit.
@@ -69,7 +73,7 @@ func (r *reader) putNamed(e *orrerypb.Event) {
 	job := strings.TrimPrefix(e.GetName(), failurePause)
 	write := namedWrite{
 		WriteNamed: &orrerypb.WriteNamed{
-			Named: wire.FromPause(orrery.Pause{Name: e.GetName(), Jobs: []string{job}, From: wire.Time(r.stamp)}),
+			Named: wire.FromPause(pause.Pause{Name: e.GetName(), Jobs: []string{job}, From: wire.Time(r.stamp)}),
 		},
 	}
 	for _, w := range r.named {
@@ -135,26 +139,26 @@ func (l *ledger) catalogAt(p point) *catalog {
 }
 
 // coverage selects the pauses of a job or a member.
-type coverage func(orrery.Pause) bool
+type coverage func(pause.Pause) bool
 
-func (v *version) coveredBy(p orrery.Pause) bool {
+func (v *version) coveredBy(p pause.Pause) bool {
 	named := slices.ContainsFunc(p.Jobs, func(pattern string) bool {
 		ok, _ := path.Match(pattern, v.def.Name)
 		return ok
 	})
 	return len(p.Members) == 0 && (len(p.Jobs) == 0 || named) &&
-		(p.Scope == "" || p.Scope == v.def.Metadata[orrery.ScopeKey])
+		(p.Scope == "" || p.Scope == v.def.Metadata[job.ScopeKey])
 }
 
-func (m Member) coveredBy(p orrery.Pause) bool {
-	return len(p.Members) > 0 && orrery.Placement{Tags: p.Members}.Matches(m.Tags)
+func (m Member) coveredBy(p pause.Pause) bool {
+	return len(p.Members) > 0 && placement.Placement{Tags: p.Members}.Matches(m.Tags)
 }
 
 // window is a time in which a pause is in force, from its first stamp to its last.
 type window struct {
 	first, last int64
 	pause       string
-	missed      orrery.Missed
+	missed      pause.Missed
 }
 
 // windows returns the parts of some pauses' windows between two stamps, both included.
@@ -180,15 +184,15 @@ func (l *ledger) windows(c *catalog, covers coverage, from, to int64) (all []win
 			add(0, math.MaxInt64)
 			continue
 		}
-		starts := orrery.Job{
+		starts := job.Job{
 			Name:     name,
 			Schedule: p.Schedule,
 			Timezone: p.Timezone,
 			Days:     p.Days,
-			Compat:   orrery.CompatNone,
+			Compat:   schedule.CompatNone,
 		}
 		o, err := l.timetableOf(&version{
-			job:       &job{created: unixNanos(p.From)},
+			job:       &jobFacts{created: unixNanos(p.From)},
 			def:       starts,
 			config:    c.config,
 			calendars: c.calendars,
@@ -215,7 +219,7 @@ func (l *ledger) pausedUpTo(v *version, p point) bool {
 
 // schedulerPausedAt reports whether the scheduler was paused just before a point.
 func (l *ledger) schedulerPausedAt(p point) bool {
-	return slices.ContainsFunc(l.pauses, func(s pause) bool { return s.from.before(p) && !s.to.before(p) })
+	return slices.ContainsFunc(l.pauses, func(s pauseSpan) bool { return s.from.before(p) && !s.to.before(p) })
 }
 
 // pausedBetween returns when some pauses were in force within a period, by a correct clock.
@@ -241,7 +245,7 @@ func (h *History) schedulerPauses() (all []span) {
 }
 
 // held returns when a named pause or the pause of the scheduler kept a job from being due.
-func (h *History) held(j *job) spans {
+func (h *History) held(j *jobFacts) spans {
 	all := h.schedulerPauses()
 	until := h.End
 	for _, v := range slices.Backward(j.versions) {

@@ -5,7 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // chainOnce walks through the log with the current needs of all jobs. Each closed
@@ -18,7 +19,7 @@ func chainOnce(t *checker) {
 		w.checkRequired(d)
 	}
 	for _, x := range t.ledger().executions {
-		if x.cause == orrery.CauseChain && !w.decided[x] && t.Opening == nil && t.covers(x.job.name) {
+		if x.cause == execution.CauseChain && !w.decided[x] && t.Opening == nil && t.covers(x.job.name) {
 			t.violation(x.created.at, "execution %d of %s was created at %s to run after others, but none had ended",
 				x.id, x.job.name, moment(x.created.at))
 		}
@@ -28,11 +29,11 @@ func chainOnce(t *checker) {
 func walkChains(t *checker) *chainWalk {
 	w := &chainWalk{
 		checker:       t,
-		parents:       map[orrery.ExecutionID][]*execution{},
+		parents:       map[execution.ID][]*executionFacts{},
 		currentSince:  t.raised(currentValuesFrom),
-		decided:       map[*execution]bool{},
-		current:       map[orrery.UID]*version{},
-		trees:         map[orrery.ExecutionID]*tree{},
+		decided:       map[*executionFacts]bool{},
+		current:       map[job.UID]*version{},
+		trees:         map[execution.ID]*tree{},
 		requiredByKey: map[chainKey]*requiredDecision{},
 	}
 	for _, f := range t.ledger().facts {
@@ -64,31 +65,31 @@ func walkChains(t *checker) *chainWalk {
 // chainWalk is the state of chains at a point of the log.
 type chainWalk struct {
 	*checker
-	current       map[orrery.UID]*version
+	current       map[job.UID]*version
 	children      []*version // current versions with parents, by uid
-	trees         map[orrery.ExecutionID]*tree
+	trees         map[execution.ID]*tree
 	requiredByKey map[chainKey]*requiredDecision
 	required      []*requiredDecision
-	parents       map[orrery.ExecutionID][]*execution // of each child, and its repairs
-	currentSince  time.Duration                       // see currentValuesFrom
-	decided       map[*execution]bool                 // the children that a decision has created, required or not
+	parents       map[execution.ID][]*executionFacts // of each child, and its repairs
+	currentSince  time.Duration                      // see currentValuesFrom
+	decided       map[*executionFacts]bool           // the children that a decision has created, required or not
 }
 
 // tree has the executions that follow from a root execution.
 type tree struct {
-	root     orrery.ExecutionID
+	root     execution.ID
 	open     int // open executions and missing decisions
-	ended    []*execution
-	decided  []orrery.UID
+	ended    []*executionFacts
+	decided  []job.UID
 	repaired bool
-	chained  []*execution // those with parents
+	chained  []*executionFacts // those with parents
 }
 
 // requiredDecision is a required chain decision.
 type requiredDecision struct {
 	key     chainKey
 	child   *version
-	parents []*execution
+	parents []*executionFacts
 	tree    *tree
 	at      time.Duration
 	taken   *chainDecision // nil: not yet taken
@@ -103,17 +104,17 @@ func (w *chainWalk) written(v *version) {
 	}
 }
 
-func (w *chainWalk) deleted(j *job) {
+func (w *chainWalk) deleted(j *jobFacts) {
 	delete(w.current, j.uid)
 	w.children = slices.DeleteFunc(w.children, func(v *version) bool { return v.job == j })
 }
 
-func byUID(v *version, uid orrery.UID) int { return int(int64(v.job.uid) - int64(uid)) }
+func byUID(v *version, uid job.UID) int { return int(int64(v.job.uid) - int64(uid)) }
 
 // dependents returns the jobs that run after the job called name.
 func (w *chainWalk) dependents(name string) (found []*version) {
 	for _, v := range w.children {
-		if slices.ContainsFunc(v.def.Needs, func(n orrery.Need) bool { return n.Job == name }) {
+		if slices.ContainsFunc(v.def.Needs, func(n job.Need) bool { return n.Job == name }) {
 			found = append(found, v)
 		}
 	}
@@ -121,8 +122,8 @@ func (w *chainWalk) dependents(name string) (found []*version) {
 }
 
 // laterJobs returns the jobs that run after j, directly or not.
-func (w *chainWalk) laterJobs(j *job) map[orrery.UID]bool {
-	later := map[orrery.UID]bool{}
+func (w *chainWalk) laterJobs(j *jobFacts) map[job.UID]bool {
+	later := map[job.UID]bool{}
 	for found := w.dependents(j.name); len(found) > 0; found = found[1:] {
 		if next := found[0].job; !later[next.uid] {
 			later[next.uid] = true
@@ -133,7 +134,7 @@ func (w *chainWalk) laterJobs(j *job) map[orrery.UID]bool {
 }
 
 // adopt lets the later jobs that have run in another chain count in the tree of a mark as done.
-func (w *chainWalk) adopt(tr *tree, mark *execution) {
+func (w *chainWalk) adopt(tr *tree, mark *executionFacts) {
 	for _, end := range mark.adopted {
 		if uid := end.job.uid; w.laterJobs(mark.job)[uid] && !slices.Contains(tr.decided, uid) {
 			tr.decided = append(tr.decided, uid)
@@ -143,9 +144,9 @@ func (w *chainWalk) adopt(tr *tree, mark *execution) {
 }
 
 // closed adds the decisions that must follow a closed execution.
-func (w *chainWalk) closed(x *execution) {
+func (w *chainWalk) closed(x *executionFacts) {
 	dependents := w.dependents(x.job.name)
-	if x.outcome == orrery.OutcomeCancelled && x.backfill != nil && x.backfill.cancelled.before(x.closed) {
+	if x.outcome == execution.OutcomeCancelled && x.backfill != nil && x.backfill.cancelled.before(x.closed) {
 		dependents = nil
 	}
 	if x.job.deleted.before(x.closed) && x.closed.at >= w.raised(version6) {
@@ -167,13 +168,13 @@ func (w *chainWalk) closed(x *execution) {
 	}
 	if x.redoes && x.formerEnds == nil && !x.keepsFormerEnd() {
 		later := w.laterJobs(x.job)
-		tr.decided = slices.DeleteFunc(tr.decided, func(uid orrery.UID) bool { return later[uid] })
-		tr.ended = slices.DeleteFunc(slices.Clone(tr.ended), func(y *execution) bool { return later[y.job.uid] })
+		tr.decided = slices.DeleteFunc(tr.decided, func(uid job.UID) bool { return later[uid] })
+		tr.ended = slices.DeleteFunc(slices.Clone(tr.ended), func(y *executionFacts) bool { return later[y.job.uid] })
 	}
 	if x.keepsFormerEnd() {
 		dependents = nil // and the end of its original stays
 	} else if tr.repaired || x.formerEnds != nil {
-		tr.ended = slices.DeleteFunc(slices.Clone(tr.ended), func(y *execution) bool { return y.job == x.job })
+		tr.ended = slices.DeleteFunc(slices.Clone(tr.ended), func(y *executionFacts) bool { return y.job == x.job })
 	}
 	if len(dependents) > 0 {
 		tr.ended = append(tr.ended, x)
@@ -186,9 +187,9 @@ func (w *chainWalk) closed(x *execution) {
 			continue
 		}
 		needs := child.def.Needs
-		met := satisfies(needs[0].On, x.outcome) && !(needs[0].On == orrery.NeedSuccess && x.partial())
+		met := satisfies(needs[0].On, x.outcome) && !(needs[0].On == job.NeedSuccess && x.partial())
 		if len(needs) == 1 && (met || x.handsItemsTo(child.def)) {
-			w.require(tr, child, x.id, []*execution{x})
+			w.require(tr, child, x.id, []*executionFacts{x})
 		}
 	}
 	tr.open--
@@ -198,8 +199,8 @@ func (w *chainWalk) closed(x *execution) {
 }
 
 // followedUp reports whether a follow-up was created with the end of an execution, so that its tree stays open.
-func (w *chainWalk) followedUp(x *execution) bool {
-	return slices.ContainsFunc(w.ledger().followUps, func(y *execution) bool {
+func (w *chainWalk) followedUp(x *executionFacts) bool {
+	return slices.ContainsFunc(w.ledger().followUps, func(y *executionFacts) bool {
 		return y.root == x.root && x.closed.before(y.created) && x.closed.stamp == y.created.stamp
 	})
 }
@@ -220,39 +221,39 @@ func (w *chainWalk) joins(tr *tree) {
 
 // joined reports whether the outcomes in a tree satisfy a job with several needs, and
 // returns the executions of its parents.
-func joined(def orrery.Job, ended []*execution) (parents []*execution, ok bool) {
+func joined(def job.Job, ended []*executionFacts) (parents []*executionFacts, ok bool) {
 	met := 0
 	for _, need := range def.Needs {
-		if slices.ContainsFunc(ended, func(x *execution) bool {
+		if slices.ContainsFunc(ended, func(x *executionFacts) bool {
 			return x.job.name == need.Job && (satisfies(need.On, x.outcome) || x.handsItemsTo(def))
 		}) {
 			met++
 		}
 	}
 	for _, x := range ended {
-		if slices.ContainsFunc(def.Needs, func(n orrery.Need) bool { return n.Job == x.job.name }) {
+		if slices.ContainsFunc(def.Needs, func(n job.Need) bool { return n.Job == x.job.name }) {
 			parents = append(parents, x)
 		}
 	}
-	return parents, met == len(def.Needs) || (def.Join == orrery.JoinAny && met > 0)
+	return parents, met == len(def.Needs) || (def.Join == job.JoinAny && met > 0)
 }
 
 // satisfies reports whether an outcome satisfies a need.
-func satisfies(on orrery.NeedOn, outcome orrery.Outcome) bool {
+func satisfies(on job.NeedOn, outcome execution.Outcome) bool {
 	switch on {
-	case orrery.NeedSuccess:
-		return outcome == orrery.OutcomeSucceeded
-	case orrery.NeedFailure:
-		return outcome == orrery.OutcomeFailed
-	case orrery.NeedLost:
-		return outcome == orrery.OutcomeLost
-	case orrery.NeedFailureOrLoss:
-		return outcome == orrery.OutcomeFailed || outcome == orrery.OutcomeLost
+	case job.NeedSuccess:
+		return outcome == execution.OutcomeSucceeded
+	case job.NeedFailure:
+		return outcome == execution.OutcomeFailed
+	case job.NeedLost:
+		return outcome == execution.OutcomeLost
+	case job.NeedFailureOrLoss:
+		return outcome == execution.OutcomeFailed || outcome == execution.OutcomeLost
 	}
 	return true
 }
 
-func (w *chainWalk) require(tr *tree, child *version, parent orrery.ExecutionID, parents []*execution) {
+func (w *chainWalk) require(tr *tree, child *version, parent execution.ID, parents []*executionFacts) {
 	d := &requiredDecision{
 		key: chainKey{parent, child.job.uid}, child: child, parents: parents, tree: tr,
 		at: parents[len(parents)-1].closed.at,
@@ -291,16 +292,16 @@ func (w *chainWalk) chained(s *chainDecision, p point) {
 
 // checkRefusal checks the reason for refusing a child against the state of the job at
 // that time.
-func (w *chainWalk) checkRefusal(x *execution) {
+func (w *chainWalk) checkRefusal(x *executionFacts) {
 	v := w.current[x.job.uid]
 	switch {
-	case x.outcome != orrery.OutcomeSkipped || !w.covers(x.job.name):
-	case x.reason == orrery.ReasonDeleted && v == nil:
-	case x.reason == orrery.ReasonDisabled && ((v != nil && v.def.Disabled) || x.job.detachedAt(x.closed)):
-	case x.reason == orrery.ReasonOver && v != nil &&
+	case x.outcome != execution.OutcomeSkipped || !w.covers(x.job.name):
+	case x.reason == execution.ReasonDeleted && v == nil:
+	case x.reason == execution.ReasonDisabled && ((v != nil && v.def.Disabled) || x.job.detachedAt(x.closed)):
+	case x.reason == execution.ReasonOver && v != nil &&
 		(v.def.Ephemeral || (!v.def.ExpiresAt.IsZero() && v.def.ExpiresAt.UnixNano() <= x.closed.stamp)):
-	case x.reason == orrery.ReasonEarly && v != nil && v.def.StartsAt.UnixNano() > x.closed.stamp:
-	case x.reason == orrery.ReasonDeleted, x.reason == orrery.ReasonDisabled, x.reason == orrery.ReasonEarly:
+	case x.reason == execution.ReasonEarly && v != nil && v.def.StartsAt.UnixNano() > x.closed.stamp:
+	case x.reason == execution.ReasonDeleted, x.reason == execution.ReasonDisabled, x.reason == execution.ReasonEarly:
 		w.violation(x.closed.at, "execution %d of %s was skipped at %s because the job was %s, but it was not",
 			x.id, x.job.name, moment(x.closed.at), x.reason)
 	default:
@@ -332,7 +333,7 @@ func (w *chainWalk) checkRequired(d *requiredDecision) {
 // checkOrder checks that a child ran after its parent, and reports whether it found a
 // violation. An attempt that was declared lost counts as ended, even if its process
 // continued.
-func (w *chainWalk) checkOrder(parent, child *execution) bool {
+func (w *chainWalk) checkOrder(parent, child *executionFacts) bool {
 	l := w.ledger()
 	for _, c := range l.processes[child.id] {
 		for _, p := range l.processes[parent.id] {
@@ -351,19 +352,19 @@ func (w *chainWalk) checkOrder(parent, child *execution) bool {
 const itemsGoOnFrom = 8
 
 // followsItems reports whether a definition asks for the items of a job.
-func followsItems(def orrery.Job, job string) bool {
-	_, isParam := def.Params[job]
-	return def.Each.From == job && !isParam && slices.ContainsFunc(def.Needs, func(n orrery.Need) bool {
-		return n.Job == job && (n.On == orrery.NeedSuccess || n.On == orrery.NeedAlways)
+func followsItems(def job.Job, name string) bool {
+	_, isParam := def.Params[name]
+	return def.Each.From == name && !isParam && slices.ContainsFunc(def.Needs, func(n job.Need) bool {
+		return n.Job == name && (n.On == job.NeedSuccess || n.On == job.NeedAlways)
 	})
 }
 
 // handsItemsTo reports whether an execution that has failed has items for a job all the same.
-func (x *execution) handsItemsTo(def orrery.Job) bool {
+func (x *executionFacts) handsItemsTo(def job.Job) bool {
 	if !isFailure(x.outcome) || !x.handsOnItems || !followsItems(def, x.job.name) {
 		return false
 	}
-	succeeded := func(a *attempt) bool { return a.outcome == orrery.OutcomeSucceeded && a.ended.before(x.closed) }
+	succeeded := func(a *attempt) bool { return a.outcome == execution.OutcomeSucceeded && a.ended.before(x.closed) }
 	for y := x; y != nil; y = y.repairs {
 		if slices.ContainsFunc(y.attempts, succeeded) || (y.marked != nil && !y.marked.GetSkip()) {
 			return true

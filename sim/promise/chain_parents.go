@@ -3,14 +3,15 @@ package promise
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // currentValuesFrom is the first version of the state in which a repair changes what its tree hands down.
 const currentValuesFrom = 8
 
 // parentsOf returns the parents that an execution had when it got its members; none for a root and its repairs.
-func (t *checker) parentsOf(x *execution) []*execution {
+func (t *checker) parentsOf(x *executionFacts) []*executionFacts {
 	l := t.ledger()
 	if l.parents == nil {
 		l.parents = walkChains(&checker{History: t.History}).parents
@@ -19,8 +20,8 @@ func (t *checker) parentsOf(x *execution) []*execution {
 }
 
 // handDown makes an end that replaces another a parent of the executions that wait after it.
-func (w *chainWalk) handDown(tr *tree, x *execution) {
-	replaces := (x.cause == orrery.CauseRepair || x.formerEnds != nil) && x.closed.at >= w.currentSince
+func (w *chainWalk) handDown(tr *tree, x *executionFacts) {
+	replaces := (x.cause == execution.CauseRepair || x.formerEnds != nil) && x.closed.at >= w.currentSince
 	for _, other := range tr.chained {
 		if replaces && other.waitedAt(x.closed) {
 			w.refresh(tr, other, x.closed)
@@ -29,7 +30,7 @@ func (w *chainWalk) handDown(tr *tree, x *execution) {
 }
 
 // waitedAt reports whether an execution was open, and had no members.
-func (x *execution) waitedAt(p point) bool {
+func (x *executionFacts) waitedAt(p point) bool {
 	hasMembers := slices.ContainsFunc(slices.Concat(x.attempts, x.withdrawn), func(a *attempt) bool {
 		return a.assigned.before(p) && (p.before(a.withdrawn) || x.fansOut() || len(x.chosen) > 1)
 	})
@@ -37,7 +38,7 @@ func (x *execution) waitedAt(p point) bool {
 }
 
 // inherit enters a new execution with parents in its tree.
-func (w *chainWalk) inherit(tr *tree, x *execution, parents []*execution) {
+func (w *chainWalk) inherit(tr *tree, x *executionFacts, parents []*executionFacts) {
 	if parents != nil {
 		w.parents[x.id] = parents
 		tr.chained = append(tr.chained, x)
@@ -46,7 +47,7 @@ func (w *chainWalk) inherit(tr *tree, x *execution, parents []*execution) {
 }
 
 // refresh gives an execution the current ends of its tree as parents, if they satisfy its needs.
-func (w *chainWalk) refresh(tr *tree, x *execution, p point) {
+func (w *chainWalk) refresh(tr *tree, x *executionFacts, p point) {
 	v := x.fired
 	if x.edited.before(p) {
 		v = x.version
@@ -61,8 +62,8 @@ func (w *chainWalk) refresh(tr *tree, x *execution, p point) {
 }
 
 // formerParents returns the parents that a definition does not need.
-func formerParents(def orrery.Job, parents []*execution) []*execution {
-	return slices.DeleteFunc(slices.Clone(parents), func(x *execution) bool {
-		return slices.ContainsFunc(def.Needs, func(n orrery.Need) bool { return n.Job == x.job.name })
+func formerParents(def job.Job, parents []*executionFacts) []*executionFacts {
+	return slices.DeleteFunc(slices.Clone(parents), func(x *executionFacts) bool {
+		return slices.ContainsFunc(def.Needs, func(n job.Need) bool { return n.Job == x.job.name })
 	})
 }

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -57,13 +57,14 @@ func (c *Commit) askDoers(replica *store.State) {
 // askTakers fills in takers, after the replica has applied the commit.
 func (c *Commit) askTakers(replica *store.State) {
 	for _, e := range c.Events {
-		from := orrery.ExecutionID(e.GetExecution())
-		if e.GetKind() == store.EventSkipped && orrery.Reason(e.GetReason()) == orrery.ReasonReplaced {
+		from := execution.ID(e.GetExecution())
+		if e.GetKind() == store.EventSkipped && execution.Reason(e.GetReason()) == execution.ReasonReplaced {
 			if by := recordOf(replica, e.GetExecution()).GetTakenOverBy(); by != 0 {
-				c.takers = append(c.takers, taker{from, beforeSlots, orrery.ExecutionID(by)})
+				c.takers = append(c.takers, taker{from, beforeSlots, execution.ID(by)})
 			}
 		}
-		if e.GetKind() != store.EventExecutionClosed || orrery.Outcome(e.GetOutcome()) == orrery.OutcomeSucceeded {
+		if e.GetKind() != store.EventExecutionClosed ||
+			execution.Outcome(e.GetOutcome()) == execution.OutcomeSucceeded {
 			continue
 		}
 		record := recordOf(replica, e.GetExecution())
@@ -72,7 +73,7 @@ func (c *Commit) askTakers(replica *store.State) {
 		}
 		for i, slot := range record.GetSlots() {
 			if slot.TakenOverBy != 0 {
-				c.takers = append(c.takers, taker{from, i, orrery.ExecutionID(slot.TakenOverBy)})
+				c.takers = append(c.takers, taker{from, i, execution.ID(slot.TakenOverBy)})
 			}
 		}
 	}
@@ -80,10 +81,10 @@ func (c *Commit) askTakers(replica *store.State) {
 
 // manualRunOf returns the manual execution of a job that the commit has created, or 0. It is the only one that can have
 // taken over from an execution that has left the history at once.
-func (c *Commit) manualRunOf(uid uint64) (id orrery.ExecutionID) {
+func (c *Commit) manualRunOf(uid uint64) (id execution.ID) {
 	for _, e := range c.Events {
-		if e.GetKind() == store.EventExecutionCreated && e.GetUid() == uid && orrery.CauseKind(e.GetCause()) == orrery.CauseManual {
-			id = orrery.ExecutionID(e.GetExecution())
+		if e.GetKind() == store.EventExecutionCreated && e.GetUid() == uid && execution.CauseKind(e.GetCause()) == execution.CauseManual {
+			id = execution.ID(e.GetExecution())
 		}
 	}
 	return id
@@ -91,9 +92,9 @@ func (c *Commit) manualRunOf(uid uint64) (id orrery.ExecutionID) {
 
 // taker says that the execution by has taken over from the retries of a slot.
 type taker struct {
-	from orrery.ExecutionID
+	from execution.ID
 	slot int
-	by   orrery.ExecutionID
+	by   execution.ID
 }
 
 // Besides the number of a slot, a taker can have these.
@@ -103,9 +104,9 @@ const (
 )
 
 // claimedTaker returns the execution that has just taken over a slot of x, or nil if the log allows none.
-func (r *reader) claimedTaker(x *execution, slot int) *execution {
+func (r *reader) claimedTaker(x *executionFacts, slot int) *executionFacts {
 	i := slices.IndexFunc(r.commit.takers, func(t taker) bool { return t.from == x.id && (t.slot == slot || (t.slot == anySlot && slot >= 0)) })
-	if i < 0 || x.cause == orrery.CauseBoot {
+	if i < 0 || x.cause == execution.CauseBoot {
 		return nil
 	}
 	y := r.byID[r.commit.takers[i].by]
@@ -117,11 +118,11 @@ func (r *reader) claimedTaker(x *execution, slot int) *execution {
 
 // takerOf returns the manual execution that has taken over the retries of every unsuccessful slot of x, or nil. For
 // example, x waits for a retry, and ends because a person runs the job by hand for the same work.
-func (r *reader) takerOf(x *execution) (y *execution) {
-	if x.cause == orrery.CauseCatchUp && x.reason == orrery.ReasonReplaced && sameCommand(x.created, x.closed) {
+func (r *reader) takerOf(x *executionFacts) (y *executionFacts) {
+	if x.cause == execution.CauseCatchUp && x.reason == execution.ReasonReplaced && sameCommand(x.created, x.closed) {
 		return r.runByHandFor(x)
 	}
-	mayYieldAsWhole := x.cause == orrery.CauseRepair || x.cause == orrery.CauseScheduled || x.cause == orrery.CauseCatchUp
+	mayYieldAsWhole := x.cause == execution.CauseRepair || x.cause == execution.CauseScheduled || x.cause == execution.CauseCatchUp
 	if mayYieldAsWhole && len(x.attempts) == 0 {
 		return r.claimedTaker(x, beforeSlots)
 	}
@@ -131,7 +132,7 @@ func (r *reader) takerOf(x *execution) (y *execution) {
 	last := x.lastAttempts()
 	for slot := range x.chosen {
 		a := last[slot]
-		if a != nil && a.outcome == orrery.OutcomeSucceeded {
+		if a != nil && a.outcome == execution.OutcomeSucceeded {
 			continue
 		}
 		y = r.claimedTaker(x, slot)
@@ -144,11 +145,11 @@ func (r *reader) takerOf(x *execution) (y *execution) {
 
 // noteStandIn marks the execution that is to do the work of x, if x is a due time that was skipped for that reason.
 // Where several could, the state says which.
-func (r *reader) noteStandIn(x *execution) {
+func (r *reader) noteStandIn(x *executionFacts) {
 	if y := r.replacerByHand(x); y != nil {
 		y.replacesDue = true
 	}
-	if x.taker == nil || x.cause == orrery.CauseRepair || x.outcome != orrery.OutcomeSkipped {
+	if x.taker == nil || x.cause == execution.CauseRepair || x.outcome != execution.OutcomeSkipped {
 		return
 	}
 	y := x.taker
@@ -160,14 +161,15 @@ func (r *reader) noteStandIn(x *execution) {
 
 // replacerByHand returns the new manual execution for the same work, if the overlap policy has cancelled x for it before
 // x had a member. Otherwise it returns nil.
-func (r *reader) replacerByHand(x *execution) *execution {
-	isRegular := x.cause == orrery.CauseScheduled || x.cause == orrery.CauseCatchUp || x.cause == orrery.CauseChain
-	isReplaced := x.outcome == orrery.OutcomeCancelled && x.reason == orrery.ReasonReplaced && len(x.attempts) == 0
+func (r *reader) replacerByHand(x *executionFacts) *executionFacts {
+	isRegular := x.cause == execution.CauseScheduled || x.cause == execution.CauseCatchUp ||
+		x.cause == execution.CauseChain
+	isReplaced := x.outcome == execution.OutcomeCancelled && x.reason == execution.ReasonReplaced && len(x.attempts) == 0
 	if !isRegular || !isReplaced || r.raised < fineWorkFrom {
 		return nil
 	}
 	for _, y := range slices.Backward(x.job.executions) {
-		if y.cause == orrery.CauseManual && sameCommand(y.created, x.closed) && y.covers(x.task) {
+		if y.cause == execution.CauseManual && sameCommand(y.created, x.closed) && y.covers(x.task) {
 			return y
 		}
 	}
@@ -175,15 +177,17 @@ func (r *reader) replacerByHand(x *execution) *execution {
 }
 
 // dropsDueTime reports whether x has replaced a due time, and a person has stopped x before its start.
-func (x *execution) dropsDueTime() bool {
-	return x.replacesDue && (x.reason == orrery.ReasonUser || x.reason == orrery.ReasonRejected) && len(x.attempts) == 0
+func (x *executionFacts) dropsDueTime() bool {
+	return x.replacesDue && (x.reason == execution.ReasonUser || x.reason == execution.ReasonRejected) &&
+		len(x.attempts) == 0
 }
 
 // runByHandFor returns an execution that makes up for the catch-up x, or nil: a person has asked for the same work since
 // x was due, and that has done work or is still open.
-func (r *reader) runByHandFor(x *execution) *execution {
+func (r *reader) runByHandFor(x *executionFacts) *executionFacts {
 	for _, y := range slices.Backward(x.job.executions) {
-		isByHand := y.original().cause != orrery.CauseChain && r.isAskedFor(y) && y.created.stamp+y.redatedBy >= x.due
+		isByHand := y.original().cause != execution.CauseChain && r.isAskedFor(y) &&
+			y.created.stamp+y.redatedBy >= x.due
 		if isByHand && y.covers(x.task) && (y.hasDoneWork() || !y.closed.happened()) {
 			return y
 		}
@@ -192,20 +196,20 @@ func (r *reader) runByHandFor(x *execution) *execution {
 }
 
 // hasDoneWork reports whether x has succeeded, or is no repair and has failed for only some of its items or members.
-func (x *execution) hasDoneWork() bool {
-	hasFailed := (x.outcome == orrery.OutcomeFailed || x.outcome == orrery.OutcomeLost) && x.repairs == nil
-	isSuccess := func(a *attempt) bool { return a.outcome == orrery.OutcomeSucceeded }
-	return x.outcome == orrery.OutcomeSucceeded || (hasFailed && slices.ContainsFunc(x.attempts, isSuccess))
+func (x *executionFacts) hasDoneWork() bool {
+	hasFailed := (x.outcome == execution.OutcomeFailed || x.outcome == execution.OutcomeLost) && x.repairs == nil
+	isSuccess := func(a *attempt) bool { return a.outcome == execution.OutcomeSucceeded }
+	return x.outcome == execution.OutcomeSucceeded || (hasFailed && slices.ContainsFunc(x.attempts, isSuccess))
 }
 
 // adoptedBy returns the ends in the chain that has done the work which x marks as done, latest first.
-func (r *reader) adoptedBy(x *execution) (ends []*execution) {
+func (r *reader) adoptedBy(x *executionFacts) (ends []*executionFacts) {
 	if !x.markedWhole() {
 		return nil
 	}
 	claim := r.commit.Doers[x.marked.Execution]
-	doer := r.byID[orrery.ExecutionID(claim.ID)]
-	if doer == nil || doer.job != x.job || doer.date != x.date || doer.outcome != orrery.OutcomeSucceeded {
+	doer := r.byID[execution.ID(claim.ID)]
+	if doer == nil || doer.job != x.job || doer.date != x.date || doer.outcome != execution.OutcomeSucceeded {
 		return nil
 	}
 	for _, y := range slices.Backward(r.executions) {

@@ -256,7 +256,7 @@ func (h *History) periodsWhen(edges []time.Duration, rest time.Duration, is func
 }
 
 // checkJob checks the decisions of a job.
-func (w *timekeeping) checkJob(j *job) {
+func (w *timekeeping) checkJob(j *jobFacts) {
 	latest := int64(0)
 	versions := j.versions
 	for _, d := range j.decisions {
@@ -283,7 +283,7 @@ func (w *timekeeping) checkJob(j *job) {
 }
 
 // walkJob checks that a job's due times were decided in time: those that a pause held, or the others.
-func (w *timekeeping) walkJob(j *job, paused bool) {
+func (w *timekeeping) walkJob(j *jobFacts, paused bool) {
 	held := w.held(j)
 	for i, v := range j.versions {
 		end := w.decisionsRequiredUntil(held)
@@ -300,7 +300,7 @@ func (w *timekeeping) walkJob(j *job, paused bool) {
 }
 
 // undone checks that only future due times are made undecided again.
-func (w *timekeeping) undone(j *job, d *decision) {
+func (w *timekeeping) undone(j *jobFacts, d *decision) {
 	if next := w.wall(d.next); next < d.at-w.skew && !w.unknowable.touch(d.at, d.at) {
 		w.violation(d.at, "%s was made due again at %s for %s, which had been decided",
 			j.name, moment(d.at), moment(next))
@@ -316,7 +316,7 @@ func (w *timekeeping) lead(d *decision) time.Duration {
 }
 
 // early checks that a decision was not made before its last due time.
-func (w *timekeeping) early(j *job, d *decision, last int64) {
+func (w *timekeeping) early(j *jobFacts, d *decision, last int64) {
 	if due := w.wall(last); due-d.at > w.lead(d) && !w.unknowable.touch(d.at, d.at) {
 		w.violation(d.at, "%s was decided for %s at %s, %v before it was due, although most clocks were correct",
 			j.name, moment(due), moment(d.at), due-d.at)
@@ -350,7 +350,7 @@ func (w *timekeeping) walk(v *version, end time.Duration, held spans, paused boo
 }
 
 // decided checks that a due time was decided by a given time.
-func (w *timekeeping) decided(j *job, due int64, by time.Duration, decisions []*decision) {
+func (w *timekeeping) decided(j *jobFacts, due int64, by time.Duration, decisions []*decision) {
 	at, although := w.wall(due), "only clocks were faulty"
 	if by > at+w.late {
 		although = "its pause ended at " + Moment(by-w.late)
@@ -365,7 +365,7 @@ func (w *timekeeping) decided(j *job, due int64, by time.Duration, decisions []*
 		}
 		return
 	}
-	wasOpen := slices.ContainsFunc(j.fired[due], func(x *execution) bool { // when its due time came; it was skipped later
+	wasOpen := slices.ContainsFunc(j.fired[due], func(x *executionFacts) bool { // when its due time came; it was skipped later
 		return x.closed.stamp >= due && x.closed.at >= at-w.skew && !x.undone.happened()
 	})
 	if wasOpen || j.hadFired(due, point{}) {
@@ -376,7 +376,7 @@ func (w *timekeeping) decided(j *job, due int64, by time.Duration, decisions []*
 
 // checkDeadline checks that an execution was ended by its deadline when that had passed, neither earlier nor
 // much later.
-func (w *timekeeping) checkDeadline(x *execution) {
+func (w *timekeeping) checkDeadline(x *executionFacts) {
 	if x.version == nil || x.version.def.Deadline == 0 {
 		return
 	}
@@ -410,7 +410,7 @@ func (w *timekeeping) checkDeadline(x *execution) {
 }
 
 // itemsHeldFor returns for how long holds of its items have stopped the deadline of an execution.
-func (w *timekeeping) itemsHeldFor(x *execution) (sum time.Duration) {
+func (w *timekeeping) itemsHeldFor(x *executionFacts) (sum time.Duration) {
 	const stopsDeadlines = 8 // the first version of the state that does
 	if !x.fansOut() {
 		return 0

@@ -4,7 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -18,7 +19,7 @@ func TestClocksDoNoHarm(t *testing.T) {
 			m.until(at)
 			r, state := m.state.Job("backup")
 			head := time.Unix(0, state.GetNextNs())
-			m.fire(r, orrery.Decision{Due: head, Fires: []orrery.FireTime{{Due: head}}, Next: head.Add(10 * s)})
+			m.fire(r, schedule.Decision{Due: head, Fires: []schedule.FireTime{{Due: head}}, Next: head.Add(10 * s)})
 			m.until(at + ahead + 60*s)
 			if change != nil {
 				change(m)
@@ -44,7 +45,7 @@ func TestClocksDoNoHarm(t *testing.T) {
 		return func(m *model) {
 			m.plan = func(string, *orrerypb.AttemptRef) plan { return plan{takes: time.Hour} }
 			m.until(90 * s)
-			m.put(orrery.Job{Name: "long", Executor: "shell", Deadline: 10*time.Minute + late})
+			m.put(job.Job{Name: "long", Executor: "shell", Deadline: 10*time.Minute + late})
 			m.run("long")
 			m.until(20 * time.Minute)
 			for i := range m.Commits {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -77,12 +77,12 @@ func (t *checker) checkOthersAttempts(excused spans) {
 				)
 			case !over.happened() || x.elsewhere() || t.hasLied(a.member, over.at) ||
 				excused.touch(a.assigned.at, over.at):
-			case a.outcome == orrery.OutcomeLost:
+			case a.outcome == execution.OutcomeLost:
 				t.violation(
 					over.at, "attempt %v of %s on %s was lost at %s, although the only faults were the lies of others",
 					a.id, x.job.name, a.member, moment(over.at),
 				)
-			case orrery.Reason(a.result.GetReason()) == orrery.ReasonUser && !x.cancelled.happened():
+			case execution.Reason(a.result.GetReason()) == execution.ReasonUser && !x.cancelled.happened():
 				t.violation(
 					over.at, "attempt %v of %s on %s was killed at %s, but only a remote worker had cancelled it",
 					a.id, x.job.name, a.member, moment(over.at),

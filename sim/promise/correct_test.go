@@ -8,8 +8,11 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -33,14 +36,14 @@ func drawHonest(t *rapid.T, m *model) {
 	for n := range rapid.IntRange(1, 4).Draw(t, "jobs") {
 		m.put(drawJob(t, fmt.Sprint(rapid.SampledFrom([]string{"job", "http"}).Draw(t, "kind"), n)))
 	}
-	m.put(orrery.Job{
+	m.put(job.Job{
 		Name:  "child",
-		Needs: []orrery.Need{{Job: m.anyJob(t), On: orrery.NeedOn(rapid.IntRange(0, 3).Draw(t, "on"))}},
+		Needs: []job.Need{{Job: m.anyJob(t), On: job.NeedOn(rapid.IntRange(0, 3).Draw(t, "on"))}},
 	})
-	m.put(orrery.Job{Name: "other", Needs: []orrery.Need{{Job: m.anyJob(t), On: orrery.NeedAlways}}})
-	m.put(orrery.Job{
-		Name: "join", Needs: []orrery.Need{{Job: "child", On: orrery.NeedAlways}, {Job: "other"}},
-		Join: orrery.Join(rapid.IntRange(0, 1).Draw(t, "join")),
+	m.put(job.Job{Name: "other", Needs: []job.Need{{Job: m.anyJob(t), On: job.NeedAlways}}})
+	m.put(job.Job{
+		Name: "join", Needs: []job.Need{{Job: "child", On: job.NeedAlways}, {Job: "other"}},
+		Join: job.Join(rapid.IntRange(0, 1).Draw(t, "join")),
 	})
 	for range rapid.IntRange(0, 12).Draw(t, "acts") {
 		m.until(m.now + time.Duration(rapid.IntRange(1, 20_000).Draw(t, "then"))*time.Millisecond)
@@ -51,27 +54,27 @@ func drawHonest(t *rapid.T, m *model) {
 	m.heal()
 }
 
-func drawJob(t *rapid.T, name string) orrery.Job {
-	j := orrery.Job{
+func drawJob(t *rapid.T, name string) job.Job {
+	j := job.Job{
 		Name: name,
 		Schedule: rapid.SampledFrom([]string{
 			"@every 7s", "@every 13s", "*/5 * * * * *", "0 * * * * *", "@at 2026-01-05T00:00:40Z", "@manually",
 		}).Draw(t, "schedule"),
-		Overlap:       orrery.Overlap(rapid.IntRange(0, 3).Draw(t, "overlap")),
-		QueueKeep:     orrery.QueueKeep(rapid.IntRange(0, 1).Draw(t, "keep")),
-		Misfire:       orrery.Misfire(rapid.IntRange(0, 2).Draw(t, "misfire")),
+		Overlap:       job.Overlap(rapid.IntRange(0, 3).Draw(t, "overlap")),
+		QueueKeep:     job.QueueKeep(rapid.IntRange(0, 1).Draw(t, "keep")),
+		Misfire:       schedule.Misfire(rapid.IntRange(0, 2).Draw(t, "misfire")),
 		MisfireMax:    rapid.IntRange(1, 3).Draw(t, "most"),
 		MisfireWindow: rapid.SampledFrom([]time.Duration{0, 25 * time.Second}).Draw(t, "window"),
 		Executor:      "shell",
-		Retry: orrery.Retry{
+		Retry: job.Retry{
 			Max:     rapid.IntRange(0, 2).Draw(t, "retries"),
-			Backoff: orrery.Backoff{Initial: 2 * time.Second},
+			Backoff: job.Backoff{Initial: 2 * time.Second},
 		},
 	}
 	if name[0] == 'h' {
-		j.Executor = orrery.ExecutorHTTP
+		j.Executor = option.ExecutorHTTP
 	}
-	if j.Overlap == orrery.OverlapAllow {
+	if j.Overlap == job.OverlapAllow {
 		j.MaxParallel = rapid.IntRange(0, 2).Draw(t, "parallel")
 	}
 	switch rapid.IntRange(0, 3).Draw(t, "targets") {
@@ -79,7 +82,7 @@ func drawJob(t *rapid.T, name string) orrery.Job {
 		j.Tags = map[string]string{"role": "work:2"}
 	case 1:
 		j.Tags = map[string]string{"role": "web"}
-		j.Targets = orrery.TargetsAll
+		j.Targets = placement.TargetsAll
 	}
 	return j
 }

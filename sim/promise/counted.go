@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -13,12 +14,12 @@ import (
 // executions closed since the history was cleared.
 func counted(t *checker) {
 	t.checkHistories()
-	closed := map[orrery.UID]*Counter{}
+	closed := map[job.UID]*Counter{}
 	of := func(uid uint64) *Counter {
-		c := closed[orrery.UID(uid)]
+		c := closed[job.UID(uid)]
 		if c == nil {
 			c = &Counter{}
-			closed[orrery.UID(uid)] = c
+			closed[job.UID(uid)] = c
 		}
 		return c
 	}
@@ -28,8 +29,8 @@ func counted(t *checker) {
 			*of(s.GetUid()) = Counter{Successes: s.GetSuccessCount(), Errors: s.GetErrorCount()}
 		}
 	}
-	ends := map[*execution]int{}
-	unknown := map[orrery.UID]bool{} // the jobs that count attempts from before the history
+	ends := map[*executionFacts]int{}
+	unknown := map[job.UID]bool{} // the jobs that count attempts from before the history
 	for i := range t.Commits {
 		for _, e := range t.Commits[i].Events {
 			switch e.GetKind() {
@@ -40,10 +41,10 @@ func counted(t *checker) {
 					c.Errors--
 				}
 			case store.EventExecutionClosed:
-				x := t.ledger().byID[orrery.ExecutionID(e.GetExecution())]
+				x := t.ledger().byID[execution.ID(e.GetExecution())]
 				if x == nil { // it was created before the history began
-					x = &execution{outcome: orrery.Outcome(e.GetOutcome())}
-					j := t.ledger().byUID[orrery.UID(e.GetUid())]
+					x = &executionFacts{outcome: execution.Outcome(e.GetOutcome())}
+					j := t.ledger().byUID[job.UID(e.GetUid())]
 					unknown[j.uid] = slices.ContainsFunc(j.versions, (*version).followsDkron)
 				}
 				ends[x]++
@@ -133,7 +134,7 @@ func (t *checker) checkHistories() {
 				args = append([]any{r.Client, moment(r.Answered), s.GetName()}, args...)
 				t.violation(r.Answered, "%s read at %s that %s "+format, args...)
 			}
-			aside, owed := int(s.GetRunsAside()+s.GetSkipsAside()), t.keptForRepair(orrery.UID(s.GetUid()), index)
+			aside, owed := int(s.GetRunsAside()+s.GetSkipsAside()), t.keptForRepair(job.UID(s.GetUid()), index)
 			kept, want := int(s.GetKept()-s.GetSkipsKept()-s.GetRunsAside()), min(past.runs, past.least)
 			switch {
 			case kept < want:
@@ -156,7 +157,7 @@ func (t *checker) checkHistories() {
 }
 
 // keptForRepair returns how many executions a job may keep beyond its limit at an index, as their work is undone.
-func (t *checker) keptForRepair(uid orrery.UID, index uint64) int {
+func (t *checker) keptForRepair(uid job.UID, index uint64) int {
 	j := t.ledger().byUID[uid]
 	if j == nil {
 		return 0
@@ -240,7 +241,7 @@ func (p *jobHistories) event(t *checker, index uint64, e *orrerypb.Event) {
 			}
 		})
 	case store.EventJobPut:
-		if v := t.ledger().byUID[orrery.UID(e.GetUid())].version(e.GetVersion()); v != nil {
+		if v := t.ledger().byUID[job.UID(e.GetUid())].version(e.GetVersion()); v != nil {
 			history := v.def.WithDefaults(v.config).History
 			if v.def.History == 0 && !p.byAge && !followsDkron(v.def, v.config) {
 				history = formerHistory
@@ -259,7 +260,7 @@ func (p *jobHistories) event(t *checker, index uint64, e *orrerypb.Event) {
 	case store.EventSkipped, store.EventExecutionClosed:
 		p.older[e.GetUid()] = p.older[e.GetUid()] || !p.raised
 		p.ended[e.GetExecution()] = true
-		newer := t.ledger().byID[orrery.ExecutionID(e.GetExecution())].newerAtEnd(p.ends[e.GetExecution()])
+		newer := t.ledger().byID[execution.ID(e.GetExecution())].newerAtEnd(p.ends[e.GetExecution()])
 		p.ends[e.GetExecution()]++
 		change(func(past *jobHistory) { past.closed(e, newer) })
 	case store.EventAttemptResumed:
@@ -271,10 +272,10 @@ func (p *jobHistories) event(t *checker, index uint64, e *orrerypb.Event) {
 }
 
 // newerAtEnd returns the field newer as of an execution's n-th end, counted from 0. x may be nil.
-func (x *execution) newerAtEnd(n int) orrery.Outcome {
+func (x *executionFacts) newerAtEnd(n int) execution.Outcome {
 	switch {
 	case x == nil:
-		return orrery.OutcomeNone
+		return execution.OutcomeNone
 	case n < len(x.formerEnds):
 		return x.formerEnds[n].newer
 	}
@@ -282,12 +283,12 @@ func (x *execution) newerAtEnd(n int) orrery.Outcome {
 }
 
 // closed adds an end. One that comes again does not replace a newer failure as the latest.
-func (p *jobHistory) closed(e *orrerypb.Event, newer orrery.Outcome) {
+func (p *jobHistory) closed(e *orrerypb.Event, newer execution.Outcome) {
 	switch {
 	case e.GetKind() == store.EventSkipped:
 		p.skips++
 		return
-	case e.GetOutcome() == uint32(orrery.OutcomeFailed), e.GetOutcome() == uint32(orrery.OutcomeLost):
+	case e.GetOutcome() == uint32(execution.OutcomeFailed), e.GetOutcome() == uint32(execution.OutcomeLost):
 		if !isFailure(newer) {
 			p.failure = e.GetExecution()
 			p.void = false

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -32,7 +32,7 @@ func (m *model) listJobs() {
 }
 
 // once is an ephemeral job.
-var once = orrery.Job{Name: "once", Schedule: "@every 6s", Executor: "shell", Ephemeral: true}
+var once = job.Job{Name: "once", Schedule: "@every 6s", Executor: "shell", Ephemeral: true}
 
 func TestAnEphemeralJobIsDecidedUntilItSucceeds(t *testing.T) {
 	history := func(change func(m *model)) func(*model) {
@@ -43,7 +43,7 @@ func TestAnEphemeralJobIsDecidedUntilItSucceeds(t *testing.T) {
 			m.heal()
 		})
 	}
-	child := orrery.Job{Name: "child", Needs: []orrery.Need{{Job: "once"}}, Executor: "shell"}
+	child := job.Job{Name: "child", Needs: []job.Need{{Job: "once"}}, Executor: "shell"}
 	for _, promise := range []string{"revision-atomic", "every-due-decided-once", "calendar", "nothing-forged"} {
 		t.Run(promise, func(t *testing.T) {
 			runCases(t, promise, map[string]testCase{
@@ -81,7 +81,7 @@ func TestJobsAreDeletedOnlyOnRequest(t *testing.T) {
 	expired := func(change func(m *model)) func(*model) {
 		return raised(func(m *model) {
 			change(m)
-			m.with(orrery.Job{
+			m.with(job.Job{
 				Name:      "past",
 				Schedule:  "@every 5s",
 				Executor:  "shell",
@@ -105,7 +105,7 @@ func TestJobsAreDeletedOnlyOnRequest(t *testing.T) {
 }
 
 func TestReportedHistoriesMatchTheLog(t *testing.T) {
-	long := orrery.Job{Name: "long", Schedule: "@every 1s", Executor: "shell", Overlap: orrery.OverlapSkip, History: 2}
+	long := job.Job{Name: "long", Schedule: "@every 1s", Executor: "shell", Overlap: job.OverlapSkip, History: 2}
 	history := func(change func(m *model)) func(*model) {
 		return raised(func(m *model) {
 			m.plan = func(_ string, a *orrerypb.AttemptRef) plan {

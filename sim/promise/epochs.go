@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -110,7 +110,9 @@ func wasInterrupted(state *store.State, b *orrerypb.Booking) bool {
 	}
 	get := &orrerypb.Request_GetExecution{GetExecution: &orrerypb.GetExecutionRequest{Id: b.GetContinues()}}
 	return !slices.ContainsFunc(state.Answer(&orrerypb.Request{Body: get}).GetExecutions(),
-		func(x *orrerypb.ExecutionRecord) bool { return orrery.Outcome(x.GetOutcome()) == orrery.OutcomeSkipped })
+		func(x *orrerypb.ExecutionRecord) bool {
+			return execution.Outcome(x.GetOutcome()) == execution.OutcomeSkipped
+		})
 }
 
 // OpeningOf returns the opening of a history that begins with a state, at a time. It shares nothing that Apply changes.
@@ -123,7 +125,7 @@ func OpeningOf(state *store.State, at time.Duration) *Opening {
 		o.Jobs = append(o.Jobs, proto.CloneOf(view))
 	}
 	for _, x := range openOf(state) {
-		o.Open = append(o.Open, orrery.ExecutionID(x.GetId()))
+		o.Open = append(o.Open, execution.ID(x.GetId()))
 	}
 	return o
 }
@@ -212,18 +214,18 @@ func (h *History) clusters() (all []*History) {
 // that are built from one snapshot issue the same ids, unless the archive prevents it.
 func (h *History) withDistinctIDs() *History {
 	const apart = 1 << 56 // above all real ids
-	created := map[orrery.ExecutionID][]time.Duration{}
+	created := map[execution.ID][]time.Duration{}
 	for i := range h.Commits {
 		for _, e := range h.Commits[i].Events {
 			if e.GetKind() == store.EventExecutionCreated {
-				id := orrery.ExecutionID(e.GetExecution())
+				id := execution.ID(e.GetExecution())
 				created[id] = append(created[id], h.Commits[i].At)
 			}
 		}
 	}
-	distinct := func(id orrery.ExecutionID, at time.Duration) orrery.ExecutionID {
+	distinct := func(id execution.ID, at time.Duration) execution.ID {
 		uses, _ := slices.BinarySearch(created[id], at+1)
-		return id + apart*orrery.ExecutionID(max(uses-1, 0))
+		return id + apart*execution.ID(max(uses-1, 0))
 	}
 	all := *h
 	all.Processes = slices.Clone(h.Processes)
@@ -237,7 +239,7 @@ func (h *History) withDistinctIDs() *History {
 	}
 	all.Requests = slices.Clone(h.Requests)
 	for i, r := range h.Requests {
-		if id := orrery.ExecutionID(r.Response.GetAnswer().GetExecution()); id != 0 {
+		if id := execution.ID(r.Response.GetAnswer().GetExecution()); id != 0 {
 			all.Requests[i].Response = proto.CloneOf(r.Response)
 			all.Requests[i].Response.Answer.Execution = uint64(distinct(id, r.Answered))
 		}
@@ -267,7 +269,7 @@ func (h *History) epoch(i int) *History {
 	e.Disclosures = e.Disclosures[len(b.before.Disclosures):]
 	e.Refusals = e.Refusals[len(b.before.Refusals):]
 	e.Forged = e.Forged[len(b.before.Forged):]
-	former := orrery.ExecutionID(b.opening.Meta.GetLastExecution())
+	former := execution.ID(b.opening.Meta.GetLastExecution())
 	e.Processes = slices.DeleteFunc(slices.Clone(e.Processes[len(b.before.Processes):]), func(p Process) bool {
 		return p.Attempt.Execution <= former || p.Stray
 	})

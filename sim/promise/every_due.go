@@ -6,7 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -43,12 +45,12 @@ func everyDueDecidedOnce(t *checker) {
 // dueWalk tracks the due times of one job.
 type dueWalk struct {
 	*checker
-	job      *job
-	version  *version         // in force; nil: none
-	schedule *orrery.Schedule // nil: nothing is due
-	oracle   *timetable       // replaces the schedule for a job with days
-	cursor   int64            // stamp up to which due times were checked
-	latest   int64            // the latest decided due time
+	job      *jobFacts
+	version  *version           // in force; nil: none
+	schedule *schedule.Schedule // nil: nothing is due
+	oracle   *timetable         // replaces the schedule for a job with days
+	cursor   int64              // stamp up to which due times were checked
+	latest   int64              // the latest decided due time
 	missed   []missed
 	stepped  point // when due times were last made undecided
 }
@@ -132,10 +134,10 @@ func (w *dueWalk) written(v *version) {
 
 // parse returns the schedule of a version, or nil if it cannot be read; such a write
 // should have been refused.
-func (w *dueWalk) parse(v *version) *orrery.Schedule {
+func (w *dueWalk) parse(v *version) *schedule.Schedule {
 	def := v.def
-	def.Days = orrery.Days{}
-	schedule, err := orrery.ParseSchedule(def.ScheduleSpec(v.config, wire.Time(w.job.created)))
+	def.Days = schedule.Days{}
+	schedule, err := schedule.Parse(def.ScheduleSpec(v.config, wire.Time(w.job.created)))
 	if err != nil {
 		w.violation(v.at, "%s was written with a schedule that cannot be read: %v", w.job.name, err)
 		return nil
@@ -219,15 +221,15 @@ func (w *dueWalk) firesOnce(d *decision, e element) {
 }
 
 // hadFired reports whether a due time had fired by a point in the log, or before the history.
-func (j *job) hadFired(due int64, p point) bool {
+func (j *jobFacts) hadFired(due int64, p point) bool {
 	return j.firedBefore(due, p) != nil || store.HasFired(j.initial, due)
 }
 
 // firedBefore returns the execution that a due time had by a point in the log, or nil. One that had been
 // skipped without an attempt does not count.
-func (j *job) firedBefore(due int64, p point) *execution {
+func (j *jobFacts) firedBefore(due int64, p point) *executionFacts {
 	for _, x := range j.fired[due] {
-		skipped := x.outcome == orrery.OutcomeSkipped && len(x.attempts) == 0 && x.closed.before(p)
+		skipped := x.outcome == execution.OutcomeSkipped && len(x.attempts) == 0 && x.closed.before(p)
 		if x.created.before(p) && !skipped && !x.undone.before(p) {
 			return x
 		}
@@ -360,7 +362,7 @@ func (w *dueWalk) checkPolicy(d *decision) {
 	}
 }
 
-func (w *dueWalk) checkPolicyUnder(d *decision, cfg orrery.ClusterConfig) {
+func (w *dueWalk) checkPolicyUnder(d *decision, cfg job.ClusterConfig) {
 	p := policy{
 		MisfirePolicy: w.version.def.MisfirePolicy(cfg),
 		dueWalk:       w,
@@ -392,7 +394,7 @@ func (w *dueWalk) checkPolicyUnder(d *decision, cfg orrery.ClusterConfig) {
 
 // policy is a decision with the policy that applied to it.
 type policy struct {
-	orrery.MisfirePolicy
+	schedule.MisfirePolicy
 	*dueWalk
 	decision *decision
 	catchUps int
@@ -403,7 +405,7 @@ func (p policy) age(due int64) time.Duration { return time.Duration(p.decision.s
 
 // maxCatchUps returns how many due times one decision may catch up.
 func (p policy) maxCatchUps() int {
-	return min(p.Waiting(), orrery.MaxFires)
+	return min(p.Waiting(), schedule.MaxFires)
 }
 
 func (p policy) fail(format string, args ...any) {
@@ -441,23 +443,23 @@ func (p policy) caughtUp(e element) {
 func (p policy) span(e element) {
 	last, age := moment(p.wall(e.to)), p.age(e.to)
 	switch e.reason {
-	case orrery.ReasonPaused:
+	case execution.ReasonPaused:
 		if !p.decision.paused {
 			p.fail("skipped due times up to %s because of a pause, but there was none", last)
 		}
 		if age < 0 {
 			p.fail("skipped due times up to %s, %v before the last was due", last, -age)
 		}
-	case orrery.ReasonStartDeadline:
+	case execution.ReasonStartDeadline:
 		if p.Deadline == 0 || age <= p.Deadline {
 			p.fail("skipped due times up to %s because of the start_deadline, but the last was %v late; it is %v",
 				last, age, p.Deadline)
 		}
-	case orrery.ReasonDisabled:
+	case execution.ReasonDisabled:
 		if !p.job.detachedAt(p.decision.point) {
 			p.fail("skipped due times up to %s as disabled, but no detach had disabled it", last)
 		}
-	case orrery.ReasonMisfire:
+	case execution.ReasonMisfire:
 		switch {
 		case age < p.After:
 			p.fail("skipped due times up to %s as misfires, but the last was %v late; misfire_after is %v",
@@ -473,8 +475,8 @@ func (p policy) span(e element) {
 
 // checkSkip checks the reason of an execution that a policy skipped against the current overlap
 // policy and the executions open at that time.
-func (t *checker) checkSkip(x *execution) {
-	if x.outcome != orrery.OutcomeSkipped || (x.reason == orrery.ReasonDisabled && x.job.detachedAt(x.closed)) {
+func (t *checker) checkSkip(x *executionFacts) {
+	if x.outcome != execution.OutcomeSkipped || (x.reason == execution.ReasonDisabled && x.job.detachedAt(x.closed)) {
 		return
 	}
 	if x.elsewhere() {
@@ -490,36 +492,36 @@ func (t *checker) checkSkip(x *execution) {
 		return
 	}
 	allowed := false
-	if x.reason == orrery.ReasonUnmet { // the end of a backfill also skips the runs of a job that is being deleted
+	if x.reason == execution.ReasonUnmet { // the end of a backfill also skips the runs of a job that is being deleted
 		allowed = x.waitsAt(x.closed) &&
 			(t.tooLate(x, x.closed, x.version.def.WaitLimit()) || (x.backfill != nil && x.backfill.stuck(x.closed)))
-	} else if x.reason == orrery.ReasonStartDeadline { // it also holds for an attempt that outlives its job
+	} else if x.reason == execution.ReasonStartDeadline { // it also holds for an attempt that outlives its job
 		allowed = x.version != nil && t.tooLate(x, x.closed, x.version.def.StartDeadline)
 	} else if v := x.skippedBy; v != nil {
 		switch x.reason {
-		case orrery.ReasonOverlap:
-			allowed = v.def.Overlap == orrery.OverlapSkip
-		case orrery.ReasonReplaced:
-			allowed = v.def.Overlap == orrery.OverlapReplace || x.yieldsToBoot() || x.taker != nil ||
-				(x.waitsAt(x.closed) && slices.ContainsFunc(x.job.executions, func(y *execution) bool {
+		case execution.ReasonOverlap:
+			allowed = v.def.Overlap == job.OverlapSkip
+		case execution.ReasonReplaced:
+			allowed = v.def.Overlap == job.OverlapReplace || x.yieldsToBoot() || x.taker != nil ||
+				(x.waitsAt(x.closed) && slices.ContainsFunc(x.job.executions, func(y *executionFacts) bool {
 					return y.date == x.date && y.id > x.id && y.created.at == x.closed.at && y.waiting.happened() &&
 						x.rivals(y)
 				}))
-		case orrery.ReasonQueueFull:
-			allowed = v.def.Overlap == orrery.OverlapQueue ||
-				(v.def.Overlap == orrery.OverlapAllow && v.def.MaxParallel > 0)
-		case orrery.ReasonOver:
-			allowed = x.cause == orrery.CauseBooking && !v.def.ExpiresAt.IsZero() &&
+		case execution.ReasonQueueFull:
+			allowed = v.def.Overlap == job.OverlapQueue ||
+				(v.def.Overlap == job.OverlapAllow && v.def.MaxParallel > 0)
+		case execution.ReasonOver:
+			allowed = x.cause == execution.CauseBooking && !v.def.ExpiresAt.IsZero() &&
 				v.def.ExpiresAt.UnixNano() <= x.closed.stamp
-		case orrery.ReasonPaused:
-			allowed = x.cause == orrery.CauseChain && len(t.ledger().catalogs) > 1
-		case orrery.ReasonPiledUp:
+		case execution.ReasonPaused:
+			allowed = x.cause == execution.CauseChain && len(t.ledger().catalogs) > 1
+		case execution.ReasonPiledUp:
 			allowed = x.missed.happened() &&
-				((x.cause == orrery.CauseScheduled && x.others >= cmp.Or(v.def.ResourceQueue, 10)) ||
-					((x.cause == orrery.CauseChain || v.def.Approval.Required) && x.others >= 100))
-		case orrery.ReasonUnapproved:
+				((x.cause == execution.CauseScheduled && x.others >= cmp.Or(v.def.ResourceQueue, 10)) ||
+					((x.cause == execution.CauseChain || v.def.Approval.Required) && x.others >= 100))
+		case execution.ReasonUnapproved:
 			allowed = t.unansweredTooLong(x)
-		case orrery.ReasonUnplaced:
+		case execution.ReasonUnplaced:
 			allowed = mayGiveUp(x)
 		}
 	}
@@ -527,20 +529,20 @@ func (t *checker) checkSkip(x *execution) {
 	case !allowed:
 		t.violation(x.closed.at, "execution %d of %s was skipped at %s with reason %q, which its policies do not allow",
 			x.id, x.job.name, moment(x.closed.at), x.reason)
-	case x.cause == orrery.CauseCatchUp && x.taker != nil: // the run that makes up for it may have succeeded already
-	case x.others == 0 && x.reason != orrery.ReasonUnplaced && x.reason != orrery.ReasonStartDeadline &&
-		x.reason != orrery.ReasonUnmet && x.reason != orrery.ReasonOver && x.reason != orrery.ReasonPaused &&
-		x.reason != orrery.ReasonUnapproved:
+	case x.cause == execution.CauseCatchUp && x.taker != nil: // the run that makes up for it may have succeeded already
+	case x.others == 0 && x.reason != execution.ReasonUnplaced && x.reason != execution.ReasonStartDeadline &&
+		x.reason != execution.ReasonUnmet && x.reason != execution.ReasonOver && x.reason != execution.ReasonPaused &&
+		x.reason != execution.ReasonUnapproved:
 		t.violation(x.closed.at, "execution %d of %s was skipped at %s with reason %q, but no other was open",
 			x.id, x.job.name, moment(x.closed.at), x.reason)
 	}
 }
 
 // checkUnpinged checks that a due time of a job elsewhere was not given up early.
-func (t *checker) checkUnpinged(x *execution) {
+func (t *checker) checkUnpinged(x *executionFacts) {
 	t.checks++
 	limit := cmp.Or(x.version.def.StartDeadline, time.Hour)
-	if x.cause == orrery.CauseScheduled && !t.tooLate(x, x.closed, limit) && !x.superseded() {
+	if x.cause == execution.CauseScheduled && !t.tooLate(x, x.closed, limit) && !x.superseded() {
 		t.violation(x.closed.at, "execution %d of %s was reported as missed at %s, before its start_deadline",
 			x.id, x.job.name, moment(x.closed.at))
 	}

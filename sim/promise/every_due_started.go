@@ -5,7 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -34,7 +36,7 @@ func (t *checker) checkNeverStarted() {
 				continue
 			}
 			t.checks++
-			known := a.lostFor == orrery.ReasonRestarted || a.lostFor == orrery.ReasonRefused
+			known := a.lostFor == execution.ReasonRestarted || a.lostFor == execution.ReasonRefused
 			if known && !t.mayHaveForgotten(a) {
 				t.violation(a.lost.at,
 					"attempt %v of %s was declared lost at %s (%s), although %s could know that it had never started",
@@ -59,7 +61,7 @@ func (t *checker) mayHaveForgotten(a *attempt) bool {
 // The checks below cover start_deadline: an execution that does not start in time is skipped, and none starts later.
 
 // tooLate reports whether a limit for the start of an execution had passed at a point in the log. Backfills have none.
-func (t *checker) tooLate(x *execution, p point, limit time.Duration) bool {
+func (t *checker) tooLate(x *executionFacts, p point, limit time.Duration) bool {
 	waited := time.Duration(p.stamp - startsFrom(x))
 	if p.set != x.created.set && p.stamp < startsFrom(x)+int64(limit) { // the time has stepped back
 		waited = p.at - x.created.wrote
@@ -68,8 +70,8 @@ func (t *checker) tooLate(x *execution, p point, limit time.Duration) bool {
 }
 
 // startsFrom returns the stamp from which the start_deadline of an execution counts.
-func startsFrom(x *execution) int64 {
-	if x.cause == orrery.CauseScheduled || x.cause == orrery.CauseCatchUp || x.cause == orrery.CauseBooking {
+func startsFrom(x *executionFacts) int64 {
+	if x.cause == execution.CauseScheduled || x.cause == execution.CauseCatchUp || x.cause == execution.CauseBooking {
 		return x.due
 	}
 	return x.created.stamp
@@ -107,8 +109,8 @@ func (t *checker) checkLate() {
 
 // unplaced returns when each execution was first reported to have no member, and since when leaders
 // report that.
-func (h *History) unplaced() (reported map[orrery.ExecutionID]time.Duration, from time.Duration) {
-	reported, from = map[orrery.ExecutionID]time.Duration{}, forever
+func (h *History) unplaced() (reported map[execution.ID]time.Duration, from time.Duration) {
+	reported, from = map[execution.ID]time.Duration{}, forever
 	holdEnds := map[uint64]int64{} // the stamp of the latest, by execution
 	if h.Opening != nil && h.Opening.Meta.GetVersion() >= version3 {
 		from = h.start()
@@ -120,7 +122,7 @@ func (h *History) unplaced() (reported map[orrery.ExecutionID]time.Duration, fro
 		}
 		for _, command := range c.Entry.GetCommands() {
 			for _, item := range command.GetAssign().GetItems() {
-				id := orrery.ExecutionID(item.GetExecution())
+				id := execution.ID(item.GetExecution())
 				_, known := reported[id]
 				if !known && len(item.GetSlots()) == 0 && from != forever && !isVoidReport(c, item, holdEnds) {
 					reported[id] = c.At
@@ -177,7 +179,7 @@ func (t *checker) checkUnplaced() {
 }
 
 // shortestWaits returns the settings at a point, with the shortest misfire_after and lost_after until another.
-func (h *History) shortestWaits(from, to point) orrery.ClusterConfig {
+func (h *History) shortestWaits(from, to point) job.ClusterConfig {
 	least := h.Config.WithDefaults()
 	if h.Opening != nil {
 		least = wire.ToConfig(h.Opening.Meta.GetConfig()).WithDefaults()
@@ -195,13 +197,13 @@ func (h *History) shortestWaits(from, to point) orrery.ClusterConfig {
 
 // mayGiveUp reports whether the misfire policy allows dropping an execution that found no member: in
 // favor of a later one, or because it was due too long ago.
-func mayGiveUp(x *execution) bool {
+func mayGiveUp(x *executionFacts) bool {
 	v := x.skippedBy
 	if v == nil {
 		return false
 	}
 	p := v.def.UnplacedPolicy(v.config)
-	return p.Policy == orrery.MisfireSkip || x.others > 0 || time.Duration(x.closed.stamp-x.due) > p.Window
+	return p.Policy == schedule.MisfireSkip || x.others > 0 || time.Duration(x.closed.stamp-x.due) > p.Window
 }
 
 // The checks below cover @reboot jobs: they must run once for each start of a machine, on that machine.
@@ -224,11 +226,11 @@ func (t *checker) checkBoots() {
 }
 
 func (t *checker) dueOnBoot(v *version) bool {
-	schedule, err := orrery.ParseSchedule(v.def.ScheduleSpec(v.config, time.Time{}))
+	schedule, err := schedule.Parse(v.def.ScheduleSpec(v.config, time.Time{}))
 	return err == nil && schedule.OnBoot()
 }
 
-func (t *checker) checkBootsOf(j *job, v *version, m Member) {
+func (t *checker) checkBootsOf(j *jobFacts, v *version, m Member) {
 	from := time.Duration(0)
 	for _, c := range append(slices.Clone(t.Crashes), Crash{Member: m.Name, At: t.End, PowerLost: true}) {
 		if c.Member != m.Name || !c.PowerLost {
@@ -242,7 +244,7 @@ func (t *checker) checkBootsOf(j *job, v *version, m Member) {
 // checkBoot counts the runs of a job between two starts of a machine. One is required if there
 // was enough time. A member that left in between counts as a new member when it returns, and so does a
 // remote worker that was released, or displaced by a copy.
-func (t *checker) checkBoot(j *job, v *version, m Member, from, to time.Duration) {
+func (t *checker) checkBoot(j *jobFacts, v *version, m Member, from, to time.Duration) {
 	if slices.ContainsFunc(t.Faults, func(f Fault) bool {
 		return f.Verb == "leave" && slices.Contains(f.Members, m.Name)
 	}) {
@@ -250,7 +252,7 @@ func (t *checker) checkBoot(j *job, v *version, m Member, from, to time.Duration
 	}
 	fired, ran := 0, 0
 	for _, x := range t.ledger().executions {
-		if x.job == j && x.cause == orrery.CauseBoot && len(x.attempts) > 0 {
+		if x.job == j && x.cause == execution.CauseBoot && len(x.attempts) > 0 {
 			if first := x.attempts[0]; first.member == m.Name && from <= first.assigned.at && first.assigned.at < to {
 				fired++
 			}
@@ -281,17 +283,17 @@ func (t *checker) checkBoot(j *job, v *version, m Member, from, to time.Duration
 
 // awaitsResources reports whether a boot within a period has a run that uses resources, and has not got them. Whether it
 // could have had them is for timely.
-func awaitsResources(j *job, from, to time.Duration) bool {
-	return slices.ContainsFunc(j.executions, func(x *execution) bool {
-		isOfBoot := x.cause == orrery.CauseBoot && from <= x.created.at && x.created.at < to
+func awaitsResources(j *jobFacts, from, to time.Duration) bool {
+	return slices.ContainsFunc(j.executions, func(x *executionFacts) bool {
+		isOfBoot := x.cause == execution.CauseBoot && from <= x.created.at && x.created.at < to
 		return isOfBoot && x.version != nil && len(x.version.def.Uses) > 0 && len(x.attempts) == 0
 	})
 }
 
 // askedAtBoot reports whether the start of a machine within a period has made a run of a job ask for an approval.
-func (t *checker) askedAtBoot(j *job, m Member, from, to time.Duration) bool {
+func (t *checker) askedAtBoot(j *jobFacts, m Member, from, to time.Duration) bool {
 	boots := func(c *orrerypb.Command) bool { return c.GetTrigger().GetBoot().GetPlace().GetMember() == m.Name }
-	asks := func(e *orrerypb.Event) bool { return e.GetKind() == eventAsked && orrery.UID(e.GetUid()) == j.uid }
+	asks := func(e *orrerypb.Event) bool { return e.GetKind() == eventAsked && job.UID(e.GetUid()) == j.uid }
 	return slices.ContainsFunc(t.Commits, func(c Commit) bool {
 		return from <= c.At && c.At < to && slices.ContainsFunc(c.Entry.GetCommands(), boots) &&
 			slices.ContainsFunc(c.Events, asks)
@@ -299,7 +301,7 @@ func (t *checker) askedAtBoot(j *job, m Member, from, to time.Duration) bool {
 }
 
 // yieldsToBoot reports whether the run for a boot has ended without an attempt when one for a later boot was created.
-func (x *execution) yieldsToBoot() bool {
-	isNext := func(y *execution) bool { return y.cause == x.cause && y.id > x.id && y.created.at == x.closed.at }
-	return x.cause == orrery.CauseBoot && len(x.attempts) == 0 && slices.ContainsFunc(x.job.executions, isNext)
+func (x *executionFacts) yieldsToBoot() bool {
+	isNext := func(y *executionFacts) bool { return y.cause == x.cause && y.id > x.id && y.created.at == x.closed.at }
+	return x.cause == execution.CauseBoot && len(x.attempts) == 0 && slices.ContainsFunc(x.job.executions, isNext)
 }

@@ -4,14 +4,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 // backup is due every ten seconds.
-var backup = orrery.Job{Name: "backup", Schedule: "@every 10s", Executor: "shell"}
+var backup = job.Job{Name: "backup", Schedule: "@every 10s", Executor: "shell"}
 
 // dropped is for model.events: it removes a kind of event of a job.
 func dropped(kind string, when func(e *orrerypb.Event) bool) func(*Commit, *orrerypb.Event) []*orrerypb.Event {
@@ -53,23 +55,23 @@ func dueAt(d time.Duration) func(*orrerypb.Event) bool {
 }
 
 // fireNow makes the leader commit the given decision.
-func (m *model) fireNow(name string, d orrery.Decision) {
+func (m *model) fireNow(name string, d schedule.Decision) {
 	r, _ := m.state.Job(name)
 	m.fire(r, d)
 }
 
 func due(d time.Duration) time.Time { return epoch.Add(d) }
 
-func fires(ds ...time.Duration) orrery.Decision {
-	d := orrery.Decision{Due: due(ds[0]), Next: due(ds[len(ds)-1] + 10*time.Second)}
+func fires(ds ...time.Duration) schedule.Decision {
+	d := schedule.Decision{Due: due(ds[0]), Next: due(ds[len(ds)-1] + 10*time.Second)}
 	for _, f := range ds {
-		d.Fires = append(d.Fires, orrery.FireTime{Due: due(f)})
+		d.Fires = append(d.Fires, schedule.FireTime{Due: due(f)})
 	}
 	return d
 }
 
 // silent keeps the leader from firing for a while, and then commits the given decision.
-func silent(j orrery.Job, until time.Duration, d orrery.Decision) func(*model) {
+func silent(j job.Job, until time.Duration, d schedule.Decision) func(*model) {
 	return func(m *model) {
 		m.with(j, 5*time.Second)
 		m.idle(until)
@@ -78,7 +80,7 @@ func silent(j orrery.Job, until time.Duration, d orrery.Decision) func(*model) {
 	}
 }
 
-func misfires(policy orrery.Misfire) orrery.Job {
+func misfires(policy schedule.Misfire) job.Job {
 	j := backup
 	j.Misfire = policy
 	j.MisfireMax = 2
@@ -87,14 +89,14 @@ func misfires(policy orrery.Misfire) orrery.Job {
 
 func TestEveryDueDecidedOnce(t *testing.T) {
 	const s = time.Second
-	span := func(reason orrery.Reason, from, to time.Duration, fires ...orrery.FireTime) orrery.Decision {
-		return orrery.Decision{
-			Due: due(from), Skipped: orrery.Span{From: due(from), To: due(to), Reason: reason}, Fires: fires,
+	span := func(reason execution.Reason, from, to time.Duration, fires ...schedule.FireTime) schedule.Decision {
+		return schedule.Decision{
+			Due: due(from), Skipped: schedule.Span{From: due(from), To: due(to), Reason: reason}, Fires: fires,
 			Next: due(to + time.Duration(len(fires)+1)*10*s),
 		}
 	}
-	caughtUp := func(d time.Duration) orrery.FireTime { return orrery.FireTime{Due: due(d), CatchUp: true} }
-	plain := func(d time.Duration) orrery.FireTime { return orrery.FireTime{Due: due(d)} }
+	caughtUp := func(d time.Duration) schedule.FireTime { return schedule.FireTime{Due: due(d), CatchUp: true} }
+	plain := func(d time.Duration) schedule.FireTime { return schedule.FireTime{Due: due(d)} }
 
 	runCases(t, "every-due-decided-once", map[string]testCase{
 		"each is fired": {setup: func(m *model) { m.put(backup); m.heal() }, checks: 7},
@@ -114,7 +116,7 @@ func TestEveryDueDecidedOnce(t *testing.T) {
 			m.Stopped = true
 			m.until(140 * s)
 		}},
-		"one was passed over": {setup: silent(backup, 12*s, orrery.Decision{
+		"one was passed over": {setup: silent(backup, 12*s, schedule.Decision{
 			Due: due(10 * s), Fires: nil, Next: due(20 * s),
 		}), violation: "backup was due at 00:00:10 and has no decision; a later one was decided at 00:00:20"},
 		"an execution is missing from the log": {setup: func(m *model) {
@@ -196,16 +198,16 @@ func TestEveryDueDecidedOnce(t *testing.T) {
 		}, violation: "backup was due at 00:00:30 and has no decision; the job was written at 00:00:33"},
 		"a time that has just passed is decided": {setup: func(m *model) {
 			m.until(35 * s)
-			m.play(orrery.Job{Name: "launch", Schedule: "@at 2026-01-05T00:00:30Z"})
+			m.play(job.Job{Name: "launch", Schedule: "@at 2026-01-05T00:00:30Z"})
 		}},
 		"a time that has just passed is owed": {setup: func(m *model) {
 			m.until(35 * s)
 			m.deafFire = true
-			m.play(orrery.Job{Name: "launch", Schedule: "@at 2026-01-05T00:00:30Z"})
+			m.play(job.Job{Name: "launch", Schedule: "@at 2026-01-05T00:00:30Z"})
 		}, violation: "launch was due at 00:00:30 and has no decision"},
 		"one that passed long ago is not": {setup: func(m *model) {
 			m.with(backup, 100*s)
-			m.play(orrery.Job{Name: "launch", Schedule: "@at 2026-01-05T00:00:30Z"})
+			m.play(job.Job{Name: "launch", Schedule: "@at 2026-01-05T00:00:30Z"})
 		}},
 		"while the scheduler is paused nothing is owed": {setup: func(m *model) {
 			m.with(backup, 25*s)
@@ -235,86 +237,102 @@ func TestEveryDueDecidedOnce(t *testing.T) {
 			m.fireNow("backup", fires(30*s))
 		}, violation: "backup at 00:00:31 was fired for 00:00:30 while the scheduler was paused"},
 		"skipped for a pause that did not happen": {
-			setup:     silent(backup, 62*s, span(orrery.ReasonPaused, 10*s, 50*s, plain(60*s))),
+			setup:     silent(backup, 62*s, span(execution.ReasonPaused, 10*s, 50*s, plain(60*s))),
 			violation: "skipped due times up to 00:00:50 because of a pause, but there was none",
 		},
 
 		"once: the latest is caught up": {
 			setup: silent(
-				misfires(orrery.MisfireOnce), 62*s, span(orrery.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s)),
+				misfires(
+					schedule.MisfireOnce,
+				),
+				62*s,
+				span(execution.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s)),
 			),
 		},
 		"once: none is caught up": {
-			setup:     silent(misfires(orrery.MisfireOnce), 62*s, span(orrery.ReasonMisfire, 10*s, 50*s, plain(60*s))),
+			setup: silent(
+				misfires(schedule.MisfireOnce), 62*s, span(execution.ReasonMisfire, 10*s, 50*s, plain(60*s)),
+			),
 			violation: "skipped due times up to 00:00:50 and caught up 0; its misfire policy catches up 1",
 		},
 		"once: two are caught up": {
 			setup: silent(
-				misfires(orrery.MisfireOnce),
+				misfires(schedule.MisfireOnce),
 				62*s,
-				span(orrery.ReasonMisfire, 10*s, 30*s, caughtUp(40*s), caughtUp(50*s), plain(60*s)),
+				span(execution.ReasonMisfire, 10*s, 30*s, caughtUp(40*s), caughtUp(50*s), plain(60*s)),
 			),
 			violation: "caught up 2 due times; its misfire policy allows 1",
 		},
 		"skip: one is caught up": {
 			setup: silent(
-				misfires(orrery.MisfireSkip), 62*s, span(orrery.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s)),
+				misfires(
+					schedule.MisfireSkip,
+				),
+				62*s,
+				span(execution.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s)),
 			),
 			violation: "caught up 1 due times; its misfire policy allows 0",
 		},
 		"all: as many as it may": {
 			setup: silent(
-				misfires(orrery.MisfireAll),
+				misfires(schedule.MisfireAll),
 				62*s,
-				span(orrery.ReasonMisfire, 10*s, 30*s, caughtUp(40*s), caughtUp(50*s), plain(60*s)),
+				span(execution.ReasonMisfire, 10*s, 30*s, caughtUp(40*s), caughtUp(50*s), plain(60*s)),
 			),
 		},
 		"all: fewer than it should": {
 			setup: silent(
-				misfires(orrery.MisfireAll), 62*s, span(orrery.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s)),
+				misfires(
+					schedule.MisfireAll,
+				),
+				62*s,
+				span(execution.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s)),
 			),
 			violation: "its misfire policy catches up 2",
 		},
 		"skipped, and it was hardly late": {
-			setup:     silent(misfires(orrery.MisfireSkip), 62*s, span(orrery.ReasonMisfire, 10*s, 60*s)),
+			setup:     silent(misfires(schedule.MisfireSkip), 62*s, span(execution.ReasonMisfire, 10*s, 60*s)),
 			violation: "skipped due times up to 00:01:00 as misfires, but the last was 2s late",
 		},
 		"fired as if it were in time": {
-			setup:     silent(misfires(orrery.MisfireSkip), 62*s, fires(10*s, 20*s, 30*s, 40*s, 50*s, 60*s)),
+			setup:     silent(misfires(schedule.MisfireSkip), 62*s, fires(10*s, 20*s, 30*s, 40*s, 50*s, 60*s)),
 			violation: "was fired for 00:00:10 as if it were in time, 52s late; misfire_after is 10s",
 		},
 		"caught up, and it was hardly late": {
 			setup: silent(
-				misfires(orrery.MisfireOnce), 62*s, span(orrery.ReasonMisfire, 10*s, 50*s, caughtUp(60*s)),
+				misfires(schedule.MisfireOnce), 62*s, span(execution.ReasonMisfire, 10*s, 50*s, caughtUp(60*s)),
 			),
 			violation: "caught up 00:01:00, which was 2s late",
 		},
 		"beyond the window nothing is caught up": {
-			setup: silent(windowed(), 62*s, span(orrery.ReasonMisfire, 10*s, 50*s, plain(60*s))),
+			setup: silent(windowed(), 62*s, span(execution.ReasonMisfire, 10*s, 50*s, plain(60*s))),
 		},
 		"caught up beyond the window": {
-			setup:     silent(windowed(), 62*s, span(orrery.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s))),
+			setup:     silent(windowed(), 62*s, span(execution.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s))),
 			violation: "caught up 00:00:50, which was 12s late; its misfire window is 5s",
 		},
 		"skipped for no reason": {setup: silent(backup, 62*s, span("", 10*s, 40*s, caughtUp(50*s), plain(60*s))),
 			violation: "skipped due times up to 00:00:40 with reason \"\", which no policy allows"},
 
-		"overlap skips the one that finds another open": {setup: overlapping(orrery.Job{Overlap: orrery.OverlapSkip})},
-		"overlap queues one and skips the next":         {setup: overlapping(orrery.Job{Overlap: orrery.OverlapQueue})},
+		"overlap skips the one that finds another open": {setup: overlapping(job.Job{Overlap: job.OverlapSkip})},
+		"overlap queues one and skips the next":         {setup: overlapping(job.Job{Overlap: job.OverlapQueue})},
 		"overlap queues the latest": {
-			setup: overlapping(orrery.Job{Overlap: orrery.OverlapQueue, QueueKeep: orrery.QueueKeepLatest}),
+			setup: overlapping(job.Job{Overlap: job.OverlapQueue, QueueKeep: job.QueueKeepLatest}),
 		},
 		"overlap replaces": {
-			setup: overlapping(orrery.Job{Overlap: orrery.OverlapReplace}),
+			setup: overlapping(job.Job{Overlap: job.OverlapReplace}),
 		},
-		"beyond a limit is a queue": {setup: overlapping(orrery.Job{MaxParallel: 1})},
+		"beyond a limit is a queue": {setup: overlapping(job.Job{MaxParallel: 1})},
 		"skipped for an overlap that the job allows": {setup: func(m *model) {
-			overlapping(orrery.Job{Overlap: orrery.OverlapQueue})(m)
-			m.events(changed(store.EventSkipped, func(e *orrerypb.Event) { e.Reason = string(orrery.ReasonOverlap) }))
+			overlapping(job.Job{Overlap: job.OverlapQueue})(m)
+			m.events(
+				changed(store.EventSkipped, func(e *orrerypb.Event) { e.Reason = string(execution.ReasonOverlap) }),
+			)
 		}, violation: "with reason \"overlap\", which its policies do not allow"},
 		"skipped for an overlap with nothing": {setup: func(m *model) {
 			j := backup
-			j.Overlap = orrery.OverlapSkip
+			j.Overlap = job.OverlapSkip
 			m.with(j, 35*s)
 			m.events(func(c *Commit, e *orrerypb.Event) []*orrerypb.Event {
 				if e.GetKind() == store.EventExecutionCreated && e.GetDueNs() == at(30*s) {
@@ -344,9 +362,9 @@ func TestEveryDueDecidedOnce(t *testing.T) {
 			m.put(backup)
 			m.pause(true)
 			m.until(35 * s)
-			m.fireNow("backup", orrery.Decision{
+			m.fireNow("backup", schedule.Decision{
 				Due:   due(10 * s),
-				Fires: []orrery.FireTime{caughtUp(10 * s)},
+				Fires: []schedule.FireTime{caughtUp(10 * s)},
 				Next:  due(20 * s),
 			})
 		}, violation: "backup at 00:00:35 caught up 00:00:10 while the scheduler was paused"},
@@ -370,21 +388,21 @@ func TestEveryDueDecidedOnce(t *testing.T) {
 			m.Commits[0].Entry.Commands[0].GetPutJob().Job.Schedule = "now and then"
 		}, violation: "backup was written with a schedule that cannot be read"},
 		"other jobs are not checked": {setup: func(m *model) {
-			m.put(orrery.Job{Name: "quiet", Schedule: "@every 20s"})
+			m.put(job.Job{Name: "quiet", Schedule: "@every 20s"})
 			m.with(backup, 60*s)
 			m.events(dropped(store.EventExecutionCreated, dueAt(30*s)))
 		}, params: Params{Jobs: []string{"quiet"}}},
 	})
 }
 
-func windowed() orrery.Job {
-	j := misfires(orrery.MisfireOnce)
+func windowed() job.Job {
+	j := misfires(schedule.MisfireOnce)
 	j.MisfireWindow = 5 * time.Second
 	return j
 }
 
 // overlapping is a job that takes longer than its interval.
-func overlapping(j orrery.Job) func(*model) {
+func overlapping(j job.Job) func(*model) {
 	return func(m *model) {
 		j.Name = backup.Name
 		j.Schedule = backup.Schedule
@@ -396,7 +414,7 @@ func overlapping(j orrery.Job) func(*model) {
 
 // withoutMember is a history in which backup finds no member from 95 s on. After the given time, a leader
 // reports that for execution 10, which is due at 100 s; 0: never.
-func withoutMember(misfire orrery.Misfire, after time.Duration, change func(m *model)) func(m *model) {
+func withoutMember(misfire schedule.Misfire, after time.Duration, change func(m *model)) func(m *model) {
 	const s = time.Second
 	return func(m *model) {
 		m.commit(&orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: version3}})
@@ -416,18 +434,18 @@ func withoutMember(misfire orrery.Misfire, after time.Duration, change func(m *m
 func TestUnplacedIsReportedOnlyAfterMisfireAfter(t *testing.T) {
 	const s = time.Second
 	runCases(t, "every-due-decided-once", map[string]testCase{
-		"after misfire_after, and is skipped":    {setup: withoutMember(orrery.MisfireSkip, 11*s, func(*model) {})},
-		"after misfire_after, and keeps waiting": {setup: withoutMember(orrery.MisfireOnce, 11*s, func(*model) {})},
+		"after misfire_after, and is skipped":    {setup: withoutMember(schedule.MisfireSkip, 11*s, func(*model) {})},
+		"after misfire_after, and keeps waiting": {setup: withoutMember(schedule.MisfireOnce, 11*s, func(*model) {})},
 		"after a moment, and is skipped for it": {
-			setup:     withoutMember(orrery.MisfireSkip, s, func(*model) {}),
+			setup:     withoutMember(schedule.MisfireSkip, s, func(*model) {}),
 			violation: "execution 10 of backup was reported to have no member after 1s; it may wait 10s for one",
 		},
 		"skipped against its policy": {setup: func(m *model) {
-			withoutMember(orrery.MisfireSkip, 9500*time.Millisecond, func(*model) {})(m)
+			withoutMember(schedule.MisfireSkip, 9500*time.Millisecond, func(*model) {})(m)
 			for _, c := range m.Commits {
 				for _, command := range c.Entry.GetCommands() {
 					if put := command.GetPutJob(); put != nil {
-						put.Job.Misfire = uint32(orrery.MisfireOnce)
+						put.Job.Misfire = uint32(schedule.MisfireOnce)
 					}
 				}
 			}

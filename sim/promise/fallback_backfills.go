@@ -3,7 +3,9 @@ package promise
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // backfilled checks that a backfill runs each of its due times once, in order and within parallel, that it gives way
@@ -24,9 +26,9 @@ func backfilled(t *checker) {
 		}
 	}
 	for _, j := range t.ledger().jobs {
-		if t.covers(j.name) && slices.ContainsFunc(j.executions, (*execution).ofBackfill) {
+		if t.covers(j.name) && slices.ContainsFunc(j.executions, (*executionFacts).ofBackfill) {
 			for _, x := range j.executions {
-				t.checkBlocker(x, "belonged to backfills", (*execution).ofBackfill)
+				t.checkBlocker(x, "belonged to backfills", (*executionFacts).ofBackfill)
 			}
 		}
 	}
@@ -41,7 +43,7 @@ func (t *checker) includes(b *backfill, name string) bool {
 	if v == nil {
 		return false
 	}
-	return b.names(v) || slices.ContainsFunc(v.def.Needs, func(n orrery.Need) bool { return t.includes(b, n.Job) })
+	return b.names(v) || slices.ContainsFunc(v.def.Needs, func(n job.Need) bool { return t.includes(b, n.Job) })
 }
 
 // checkDues compares the runs of a job in a backfill with the due times of its dates, by the calendars of that moment.
@@ -51,7 +53,7 @@ func (t *checker) checkDues(b *backfill, v *version) {
 		return // the calendar reports it
 	}
 	var want, got []moment
-	from, to := orrery.Date(b.request.GetFromDate()), orrery.Date(b.request.GetToDate())
+	from, to := schedule.Date(b.request.GetFromDate()), schedule.Date(b.request.GetToDate())
 	if from < o.dateFor(v.job.created) && t.raised(version7) <= b.at { // an interval continues backwards
 		past := *v
 		past.reach = int64(from-unixDate-2) * dayNanos
@@ -67,7 +69,7 @@ func (t *checker) checkDues(b *backfill, v *version) {
 		slices.Reverse(want)
 	}
 	for _, x := range b.executions {
-		if x.job == v.job && x.cause == orrery.CauseBackfill {
+		if x.job == v.job && x.cause == execution.CauseBackfill {
 			got = append(got, moment(t.wall(x.due)))
 		}
 	}
@@ -79,7 +81,7 @@ func (t *checker) checkDues(b *backfill, v *version) {
 }
 
 // checkTurn compares a run of a backfill with the others of its job at its first assignment.
-func (t *checker) checkTurn(b *backfill, x *execution) {
+func (t *checker) checkTurn(b *backfill, x *executionFacts) {
 	if len(x.attempts) == 0 {
 		return
 	}
@@ -97,8 +99,8 @@ func (t *checker) checkTurn(b *backfill, x *execution) {
 		case passed && y.backfill == b && y.id < x.id && !y.released.before(begun):
 			fail("before execution %d, which comes first", y.id)
 			return
-		case passed && y.backfill == nil && y.cause != orrery.CauseCatchUp &&
-			y.cause != orrery.CauseRepair && !y.missed.happened():
+		case passed && y.backfill == nil && y.cause != execution.CauseCatchUp &&
+			y.cause != execution.CauseRepair && !y.missed.happened():
 			fail("while execution %d, a run of today, waited for its turn", y.id)
 			return
 		}
@@ -106,13 +108,13 @@ func (t *checker) checkTurn(b *backfill, x *execution) {
 	if most := max(1, b.request.GetParallel()); running > most && b.happened() {
 		fail("as one of %d at a time; parallel is %d", running, most)
 	}
-	if x.reason == orrery.ReasonReplaced {
+	if x.reason == execution.ReasonReplaced {
 		fail("and was replaced")
 	}
 }
 
 // checkStranded checks that a cancellation ends a run, and that one that is open in the end waits for something.
-func (t *checker) checkStranded(b *backfill, x *execution) {
+func (t *checker) checkStranded(b *backfill, x *executionFacts) {
 	cancel := b.cancelled
 	if slices.ContainsFunc(slices.Concat(x.attempts, x.withdrawn), func(a *attempt) bool {
 		return a.assigned.before(cancel)
@@ -128,7 +130,7 @@ func (t *checker) checkStranded(b *backfill, x *execution) {
 	if x.waitsAt(end) {
 		others = b.executions
 	}
-	if x.openAt(end) && !x.heldAt(end) && !slices.ContainsFunc(others, func(y *execution) bool {
+	if x.openAt(end) && !x.heldAt(end) && !slices.ContainsFunc(others, func(y *executionFacts) bool {
 		return (y.openAt(end) &&
 			(y.permitted.happened() || (y.heldAt(end) && x.waitsAt(end)) || (y.job != x.job && !y.waitsAt(end)))) ||
 			y.closed.at > t.requiredUntil()

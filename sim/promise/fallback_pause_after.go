@@ -3,7 +3,7 @@ package promise
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // pausedAfterFailures checks the jobs with pause_after.
@@ -18,33 +18,34 @@ func pausedAfterFailures(t *checker) {
 
 // checkPauseAfter checks that a job is paused exactly when it has failed pause_after times in a row, until a later run
 // succeeds. Runs by hand, repairs and backfills do not count as failures.
-func (t *checker) checkPauseAfter(j *job) {
+func (t *checker) checkPauseAfter(j *jobFacts) {
 	failures := 0
 	want := false
 	began := point{}
-	causes := map[orrery.ExecutionID]bool{} // of pauses; one that succeeds after all ends the pause
+	causes := map[execution.ID]bool{} // of pauses; one that succeeds after all ends the pause
 	pausedAt := func(p point) bool {
 		pause, exists := t.ledger().catalogAt(p).pauses[failurePause+j.nameAt(p)]
 		return exists && pause.Resumed.IsZero()
 	}
-	ends := slices.DeleteFunc(slices.Clone(j.withFormerEnds()), func(x *execution) bool {
+	ends := slices.DeleteFunc(slices.Clone(j.withFormerEnds()), func(x *executionFacts) bool {
 		return !x.closed.happened() || j.deleted.before(x.closed)
 	})
-	slices.SortFunc(ends, func(a, b *execution) int { return a.closed.seq - b.closed.seq })
+	slices.SortFunc(ends, func(a, b *executionFacts) int { return a.closed.seq - b.closed.seq })
 	for i, x := range ends {
 		t.checks++
 		limit := j.versionAt(x.closed).def.PauseAfter
-		counts := (x.outcome == orrery.OutcomeFailed || x.outcome == orrery.OutcomeLost) && limit > 0 &&
-			x.reason != orrery.ReasonIncomplete &&
-			x.cause != orrery.CauseManual && x.cause != orrery.CauseRepair && x.backfill == nil && x.formerEnds == nil
+		counts := (x.outcome == execution.OutcomeFailed || x.outcome == execution.OutcomeLost) && limit > 0 &&
+			x.reason != execution.ReasonIncomplete &&
+			x.cause != execution.CauseManual && x.cause != execution.CauseRepair && x.backfill == nil &&
+			x.formerEnds == nil
 		if i == 0 || ends[i-1].closed.at < x.closed.at {
 			want = pausedAt(t.pointAt(x.closed.at - 1)) // a user may have resumed it
 		}
-		if x.outcome == orrery.OutcomeSucceeded && x.outdated() {
+		if x.outcome == execution.OutcomeSucceeded && x.outdated() {
 			if causes[x.id] {
 				began = point{} // any success ends the pause now
 			}
-		} else if x.outcome == orrery.OutcomeSucceeded {
+		} else if x.outcome == execution.OutcomeSucceeded {
 			older := len(x.attempts) > 0 && x.attempts[0].assigned.before(began) &&
 				began.happened() && t.raised(version7) < began.at
 			failures, want = 0, want && older && !causes[x.id]

@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -15,11 +15,11 @@ import (
 // pingedOrMissed checks that each due time of a job elsewhere is claimed by a ping or reported as missed, once, and
 // that no ping counts twice. That each due time has an execution is every-due-decided-once.
 func pingedOrMissed(t *checker) {
-	reports := map[orrery.ExecutionID]int{}
+	reports := map[execution.ID]int{}
 	for i := range t.Commits {
 		for _, e := range t.Commits[i].Events {
 			if e.GetKind() == store.EventMissed {
-				reports[orrery.ExecutionID(e.GetExecution())]++
+				reports[execution.ID(e.GetExecution())]++
 			}
 		}
 	}
@@ -37,7 +37,7 @@ func pingedOrMissed(t *checker) {
 }
 
 // heardFault says what is wrong with an execution of a job elsewhere, or returns "".
-func (t *checker) heardFault(x *execution, reports int) string {
+func (t *checker) heardFault(x *executionFacts, reports int) string {
 	def, started := x.version.def, len(x.attempts) > 0
 	limit, from := cmp.Or(def.StartDeadline, time.Hour), t.wall(x.due)
 	if started {
@@ -51,7 +51,8 @@ func (t *checker) heardFault(x *execution, reports int) string {
 	case !x.closed.happened() &&
 		max(max(from, x.created.at)+limit, t.Healed+CalmBound(t.Config, Params{})+limit) < t.requiredUntil():
 		return "is still open, although its deadline has passed"
-	case started || !x.closed.happened() || x.cause != orrery.CauseScheduled || x.outcome == orrery.OutcomeCancelled:
+	case started || !x.closed.happened() || x.cause != execution.CauseScheduled ||
+		x.outcome == execution.OutcomeCancelled:
 		return ""
 	case reports == 0:
 		return "was neither claimed nor reported"
@@ -66,14 +67,14 @@ func (t *checker) heardFault(x *execution, reports int) string {
 
 // pingWhileWaiting returns a confirmed ping that must have claimed an execution, as it came while that waited:
 // a start, or an end while no run was open. One with a run id may be a repetition.
-func (t *checker) pingWhileWaiting(x *execution) *Request {
+func (t *checker) pingWhileWaiting(x *executionFacts) *Request {
 	for i := range t.Requests {
 		r, p := &t.Requests[i], t.Requests[i].Request.GetPing()
 		if p.GetName() != x.job.name || p.GetLog() || p.GetRunId() != "" || r.Sent <= x.created.at ||
 			r.Answered < 0 || r.Answered >= x.closed.at || r.Response.GetAnswer().GetCode() != "" {
 			continue
 		}
-		if p.GetStart() || !slices.ContainsFunc(x.job.executions, func(y *execution) bool {
+		if p.GetStart() || !slices.ContainsFunc(x.job.executions, func(y *executionFacts) bool {
 			return y.assigned && y.created.at < r.Sent && r.Sent <= t.orEnd(y.closed).at
 		}) {
 			return r
@@ -103,8 +104,8 @@ func (t *checker) checkRepeatedPings() {
 				}
 				continue
 			}
-			x := t.ledger().byID[orrery.ExecutionID(c.Answers[n].GetExecution())]
-			if repeats && x != nil && x.cause == orrery.CausePing && !command.GetPing().GetRequest().GetLog() {
+			x := t.ledger().byID[execution.ID(c.Answers[n].GetExecution())]
+			if repeats && x != nil && x.cause == execution.CausePing && !command.GetPing().GetRequest().GetLog() {
 				t.violation(c.At, "a ping of %s was repeated after %v, and counted as execution %d",
 					x.job.name, since, x.id)
 			}

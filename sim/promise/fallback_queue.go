@@ -3,7 +3,8 @@ package promise
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // fullQueues checks which executions a full queue has dropped.
@@ -17,8 +18,8 @@ func fullQueues(t *checker) {
 
 // checkQueue checks an execution that was skipped because its job's queue was full: the queue must have been full, and
 // queue_keep decides whether the newest or the oldest is dropped. Catch-ups and backfills have a separate queue.
-func (t *checker) checkQueue(x *execution) {
-	if x.reason != orrery.ReasonQueueFull || x.skippedBy == nil || x.skippedBy.def.Overlap != orrery.OverlapQueue {
+func (t *checker) checkQueue(x *executionFacts) {
+	if x.reason != execution.ReasonQueueFull || x.skippedBy == nil || x.skippedBy.def.Overlap != job.OverlapQueue {
 		return
 	}
 	t.checks++
@@ -27,10 +28,10 @@ func (t *checker) checkQueue(x *execution) {
 	older := 0
 	passed := 0 // younger ones that came to the queue while x was held, or waited for other jobs
 	for _, y := range t.ledger().executions {
-		serial := y.cause == orrery.CauseCatchUp || y.cause == orrery.CauseBackfill ||
-			(y.cause == orrery.CauseBoot && !y.holdEnded().happened()) ||
-			y.cause == orrery.CauseRepair || y.backfill != nil || y.waitsAt(x.closed) || y.heldAt(x.closed) ||
-			(y.cause == orrery.CauseScheduled && y.missed.happened() && y.missed.before(x.closed))
+		serial := y.cause == execution.CauseCatchUp || y.cause == execution.CauseBackfill ||
+			(y.cause == execution.CauseBoot && !y.holdEnded().happened()) ||
+			y.cause == execution.CauseRepair || y.backfill != nil || y.waitsAt(x.closed) || y.heldAt(x.closed) ||
+			(y.cause == execution.CauseScheduled && y.missed.happened() && y.missed.before(x.closed))
 		if y == x || y.job != x.job || serial || !y.created.before(x.closed) ||
 			y.hadTurnAt(x.closed) || y.closed.before(x.closed) {
 			continue
@@ -45,7 +46,7 @@ func (t *checker) checkQueue(x *execution) {
 			passed++
 		}
 	}
-	switch latest := x.skippedBy.def.QueueKeep == orrery.QueueKeepLatest; {
+	switch latest := x.skippedBy.def.QueueKeep == job.QueueKeepLatest; {
 	case others+x.openBeforeHistory() < limit:
 		t.violation(x.closed.at,
 			"execution %d of %s was skipped at %s because the queue was full, but only %d waited; its limit is %d",
@@ -58,14 +59,16 @@ func (t *checker) checkQueue(x *execution) {
 }
 
 // hadTurnAt reports whether the overlap policy had let an execution start by a point, and that was not taken back.
-func (x *execution) hadTurnAt(p point) bool {
+func (x *executionFacts) hadTurnAt(p point) bool {
 	return x.permitted.before(p) ||
-		slices.ContainsFunc(x.formerTurns, func(turn pause) bool { return turn.from.before(p) && p.before(turn.to) })
+		slices.ContainsFunc(
+			x.formerTurns, func(turn pauseSpan) bool { return turn.from.before(p) && p.before(turn.to) },
+		)
 }
 
 // openBeforeHistory returns how many executions of the job were open when x was skipped, and are older than the
 // history. Whether they waited is not known.
-func (x *execution) openBeforeHistory() int {
+func (x *executionFacts) openBeforeHistory() int {
 	n := x.others
 	for _, y := range x.job.executions {
 		if y != x && y.openAt(x.closed) {

@@ -25,7 +25,7 @@ func enoughTargets(t *checker) {
 }
 
 // availableFor returns how many members could take an execution at a point.
-func (t *checker) availableFor(x *execution, p point) (n int) {
+func (t *checker) availableFor(x *executionFacts, p point) (n int) {
 	_, confined := t.ledger().catalogAt(p).scopes[x.version.def.Scope()]
 	anyRelease := x.version.def.Params == nil && !confined
 	for _, m := range t.Members {

@@ -7,14 +7,14 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // parametersPassed checks the values that processes got. The nearest counts: the one given for the run, a result of a
 // job that it needs, the parameter of the chain's root, the default.
 func parametersPassed(t *checker) {
 	l := t.ledger()
-	repaired := map[orrery.ExecutionID]bool{} // by root
+	repaired := map[execution.ID]bool{} // by root
 	for _, x := range l.executions {
 		if x.repairs != nil || x.formerEnds != nil {
 			repaired[cmp.Or(x.root, x.id)] = true
@@ -24,7 +24,7 @@ func parametersPassed(t *checker) {
 		if x.version == nil || len(x.version.def.Params) == 0 || !t.covers(x.job.name) {
 			continue
 		}
-		inherits := x.cause == orrery.CauseChain || x.cause == orrery.CauseRepair
+		inherits := x.cause == execution.CauseChain || x.cause == execution.CauseRepair
 		if inherits && (repaired[x.root] || !t.hasPlainParents(x)) {
 			t.noteOnce("values after a repair, an edit, a ping or several processes need the reference scheduler")
 			continue
@@ -37,18 +37,18 @@ func parametersPassed(t *checker) {
 }
 
 // hasPlainParents reports whether each parent of an execution ran as one process, and no edit has come between them.
-func (t *checker) hasPlainParents(x *execution) bool {
+func (t *checker) hasPlainParents(x *executionFacts) bool {
 	root := t.ledger().byID[x.root]
 	if root == nil || root.version == nil || root.edited.happened() || root.created.before(x.version.point) {
 		return false
 	}
-	return !slices.ContainsFunc(t.parentsOf(x), func(parent *execution) bool {
+	return !slices.ContainsFunc(t.parentsOf(x), func(parent *executionFacts) bool {
 		return parent.version == nil || parent.onSeveral() || parent.elsewhere()
 	})
 }
 
 // checkParameter checks one parameter in all processes of an execution. Histories have neither secrets nor output.
-func (t *checker) checkParameter(x *execution, name string) {
+func (t *checker) checkParameter(x *executionFacts, name string) {
 	param := x.version.def.Params[name]
 	if param.Secret || strings.Contains(cmp.Or(param.From, name), "output") {
 		return
@@ -62,7 +62,7 @@ func (t *checker) checkParameter(x *execution, name string) {
 	}
 }
 
-func (t *checker) valueOf(x *execution, name string) (value string, found bool) {
+func (t *checker) valueOf(x *executionFacts, name string) (value string, found bool) {
 	if value, found := x.given[name]; found {
 		return value, true
 	}
@@ -73,7 +73,7 @@ func (t *checker) valueOf(x *execution, name string) (value string, found bool) 
 			return value, true
 		}
 	}
-	if x.cause == orrery.CauseChain {
+	if x.cause == execution.CauseChain {
 		root := t.ledger().byID[x.root]
 		if value, found := t.valueOf(root, name); found {
 			return value, true
@@ -86,7 +86,7 @@ func (t *checker) valueOf(x *execution, name string) (value string, found bool) 
 }
 
 // results returns what a closed execution with one slot hands on.
-func (x *execution) results() map[string]string {
+func (x *executionFacts) results() map[string]string {
 	all := map[string]string{"outcome": x.outcome.String(), "exit_code": "0"}
 	if a := x.lastAttempts()[0]; a != nil && a.ended.before(x.closed) {
 		maps.Copy(all, a.result.GetResults())

@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // waits checks the date of each execution, and that one with wait_for waits exactly until its jobs have ended as
@@ -13,11 +14,11 @@ func waits(t *checker) {
 	l := t.ledger()
 	w := newTimekeeping(t)
 	from := t.raised(version6)
-	requested, log := map[orrery.ExecutionID]orrery.Date{}, readRequests(t.History)
+	requested, log := map[execution.ID]schedule.Date{}, readRequests(t.History)
 	for _, r := range t.Requests {
 		for _, e := range log.effects[r.Request.GetRequestId()] {
 			if run := detailedRun(r.Request); run != nil {
-				requested[orrery.ExecutionID(e.answer.GetExecution())] = orrery.Date(run.GetDate())
+				requested[execution.ID(e.answer.GetExecution())] = schedule.Date(run.GetDate())
 			}
 		}
 	}
@@ -29,18 +30,18 @@ func waits(t *checker) {
 		t.checkDate(x, requested[x.id])
 		if x.waiting.happened() || len(x.version.def.WaitFor) > 0 {
 			w.checkWait(x)
-			t.checkBlocker(x, "waited for other jobs", func(y *execution) bool {
+			t.checkBlocker(x, "waited for other jobs", func(y *executionFacts) bool {
 				return y.waitsAt(x.closed) || y.heldAt(x.closed)
 			})
 		}
 	}
 }
 
-func (t *checker) checkDate(x *execution, want orrery.Date) {
+func (t *checker) checkDate(x *executionFacts, want schedule.Date) {
 	l := t.ledger()
 	switch o, err := l.timetableOf(x.fired); {
-	case x.cause == orrery.CauseChain && x.date == 0 && x.closed.at == x.created.at: // it was refused
-	case x.cause == orrery.CauseChain && l.byID[x.root] != nil:
+	case x.cause == execution.CauseChain && x.date == 0 && x.closed.at == x.created.at: // it was refused
+	case x.cause == execution.CauseChain && l.byID[x.root] != nil:
 		want = l.byID[x.root].date
 	case want != 0:
 	case x.repairs != nil:
@@ -51,8 +52,8 @@ func (t *checker) checkDate(x *execution, want orrery.Date) {
 		if o, err := l.timetableOf(x.booking.version); err == nil {
 			want = o.dateFor(x.booking.due)
 		}
-	case x.cause == orrery.CauseChain, x.cause == orrery.CauseRepair, x.cause == orrery.CauseBooking,
-		err != nil, x.cause == orrery.CauseManual && len(t.Requests) == 0:
+	case x.cause == execution.CauseChain, x.cause == execution.CauseRepair, x.cause == execution.CauseBooking,
+		err != nil, x.cause == execution.CauseManual && len(t.Requests) == 0:
 		want = x.date // the history does not show it
 	case x.due != 0:
 		want = o.dateFor(x.due)
@@ -73,12 +74,12 @@ func (t *checker) checkDate(x *execution, want orrery.Date) {
 
 // awaited returns a job that an execution had to wait for just before a point. If there is none, since is
 // when that began.
-func (t *checker) awaited(x *execution, p point) (name string, since point) {
+func (t *checker) awaited(x *executionFacts, p point) (name string, since point) {
 	v := x.job.versionAt(p)
 	if v == nil ||
 		x.date == 0 ||
-		slices.Contains([]orrery.CauseKind{
-			orrery.CauseManual, orrery.CauseBoot, orrery.CauseBooking, orrery.CauseRepair,
+		slices.Contains([]execution.CauseKind{
+			execution.CauseManual, execution.CauseBoot, execution.CauseBooking, execution.CauseRepair,
 		}, x.cause) {
 		return "", p
 	}
@@ -95,7 +96,7 @@ func (t *checker) awaited(x *execution, p point) (name string, since point) {
 		if end == nil || !satisfies(need.On, end.outcome) {
 			return need.Job, p
 		}
-		if t.raised(version7) < x.created.at && slices.ContainsFunc(other.job.executions, func(y *execution) bool {
+		if t.raised(version7) < x.created.at && slices.ContainsFunc(other.job.executions, func(y *executionFacts) bool {
 			return y.date == x.date && y.backfill == x.backfill && y.due != 0 && y.due <= x.due && y.openAt(p)
 		}) {
 			return need.Job, p
@@ -136,7 +137,7 @@ func (t *checker) lastStir(v *version, due int64, p point) point {
 
 // checkWait checks the end of an execution's wait: not too early, not too late, and never beside a later rival for the
 // same date.
-func (w *timekeeping) checkWait(x *execution) {
+func (w *timekeeping) checkWait(x *executionFacts) {
 	end := w.orEnd(x.freed, x.firstPermitted(), x.closed)
 	if !x.waiting.happened() {
 		end = x.created
@@ -145,7 +146,7 @@ func (w *timekeeping) checkWait(x *execution) {
 		w.violation(end.at, "execution %d of %s, for %s, "+format, append([]any{x.id, x.job.name, x.date}, args...)...)
 	}
 	name, since := w.awaited(x, end)
-	replaced := x.backfill == nil && slices.ContainsFunc(x.job.executions, func(y *execution) bool {
+	replaced := x.backfill == nil && slices.ContainsFunc(x.job.executions, func(y *executionFacts) bool {
 		return y.date == x.date && y.backfill == nil && y.waiting.happened() && x.waitsAt(y.waiting) && y != x &&
 			x.rivals(y)
 	})
@@ -165,11 +166,11 @@ func (w *timekeeping) checkWait(x *execution) {
 }
 
 // checkBlocker checks that an execution was not skipped only because of some that overlap must ignore.
-func (t *checker) checkBlocker(x *execution, what string, ignored func(*execution) bool) {
-	if x.reason != orrery.ReasonOverlap && x.reason != orrery.ReasonQueueFull {
+func (t *checker) checkBlocker(x *executionFacts, what string, ignored func(*executionFacts) bool) {
+	if x.reason != execution.ReasonOverlap && x.reason != execution.ReasonQueueFull {
 		return
 	}
-	if !slices.ContainsFunc(x.job.executions, func(y *execution) bool {
+	if !slices.ContainsFunc(x.job.executions, func(y *executionFacts) bool {
 		return y != x && y.openAt(x.closed) && !ignored(y)
 	}) {
 		t.violation(x.closed.at, "execution %d of %s was skipped at %s (%s), although all other open ones %s",

@@ -14,7 +14,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -27,7 +30,7 @@ type History struct {
 	Start  time.Time     // the world's wall clock at 0
 	End    time.Duration // when the run ended
 	Healed time.Duration // when the last fault ended and clients stopped
-	Config orrery.ClusterConfig
+	Config job.ClusterConfig
 
 	Opening   *Opening // the state before the first commit; nil: empty
 	Members   []Member
@@ -49,9 +52,9 @@ type History struct {
 	Monitored bool      // a monitor is to get whatever the members' webhook gets
 	Files     []File
 	Messages  []Message
-	Counters  []Counter            // of the jobs that existed at the end
-	Retained  []orrery.ExecutionID // in the state at the end, if the history may exceed its limits
-	Core      []string             // members that are healthy from Healed on, as are the links among them; empty: all
+	Counters  []Counter      // of the jobs that existed at the end
+	Retained  []execution.ID // in the state at the end, if the history may exceed its limits
+	Core      []string       // members that are healthy from Healed on, as are the links among them; empty: all
 
 	Upgrade  bool // the members started as a previous release
 	Stopped  bool // ended early, so nothing was due at the end
@@ -63,7 +66,7 @@ type History struct {
 	reference Reference   // see CompareWith
 	compared  *Comparison // its result; nil: it was not asked yet
 
-	watched  map[orrery.UID]*watchedJob
+	watched  map[job.UID]*watchedJob
 	listings []listing    // of attention, at the end
 	waiting  []waitingRun // at the end
 	resting  []string     // the members that a pause has covered just before the end, if anything waits
@@ -206,24 +209,24 @@ func (c *Commit) placesOf(e *orrerypb.Event) []*orrerypb.Place {
 type Process struct {
 	Member       string
 	Incarnation  uint64
-	Attempt      orrery.AttemptID
-	Fence        orrery.Fence
+	Attempt      execution.AttemptID
+	Fence        execution.Fence
 	Job          string
-	UID          orrery.UID
-	Due          time.Duration        // the due time that it was given; 0: none
-	Parents      []orrery.ExecutionID // likewise
-	Date         orrery.Date          // likewise
-	Params       map[string]string    // likewise
-	Cause        orrery.CauseKind     // likewise
-	Index, Total int                  // likewise: of its item or member; 0 and 0 if that is not known
-	User         string               // that it ran as; "": the agent's
+	UID          job.UID
+	Due          time.Duration       // the due time that it was given; 0: none
+	Parents      []execution.ID      // likewise
+	Date         schedule.Date       // likewise
+	Params       map[string]string   // likewise
+	Cause        execution.CauseKind // likewise
+	Index, Total int                 // likewise: of its item or member; 0 and 0 if that is not known
+	User         string              // that it ran as; "": the agent's
 	Exclusive    bool
 	Started      time.Duration
-	Ended        time.Duration // < 0: still running at the end of the run
-	Result       orrery.Result // what the process did, with times by the member's clock
-	Stray        bool          // its cluster had been lost when it started
-	PowerLost    bool          // the power failed before its end could be reported
-	Abandoned    time.Duration // when its machine lost the member's name, before its end was acknowledged; 0: never
+	Ended        time.Duration    // < 0: still running at the end of the run
+	Result       execution.Result // what the process did, with times by the member's clock
+	Stray        bool             // its cluster had been lost when it started
+	PowerLost    bool             // the power failed before its end could be reported
+	Abandoned    time.Duration    // when its machine lost the member's name, before its end was acknowledged; 0: never
 }
 
 // Request is a request of a client, from the first try to the final answer.
@@ -349,7 +352,7 @@ type Effect struct {
 	Had       bool // it was received
 	At        time.Duration
 	ID        uint64 // of the row in the outbox
-	Execution orrery.ExecutionID
+	Execution execution.ID
 	Job       string // that it is about
 	Start     bool   // it is about the start of the execution; otherwise see Kind
 	Kind      string // as in package store; "" is the start or the end, according to Start
@@ -376,7 +379,7 @@ func (e *Effect) key() notificationKey {
 // Counter is a job's count of its outcomes since its history was cleared.
 type Counter struct {
 	Job       string
-	UID       orrery.UID
+	UID       job.UID
 	Successes uint64
 	Errors    uint64
 }
@@ -487,16 +490,16 @@ func (h *History) FillSample(replica *store.State, s *Sample) {
 	processes := h.processesAt(s.At, grace)
 	slots := func(job string) int {
 		if def, _ := replica.InForce(job); def != nil {
-			return int(def.Job.Uses[orrery.ResourceSlots])
+			return int(def.Job.Uses[placement.ResourceSlots])
 		}
 		return 0
 	}
-	for after, more := orrery.ExecutionID(0), true; more; {
+	for after, more := execution.ID(0), true; more; {
 		batch := replica.Assigned(after, page)
 		for _, e := range batch {
 			for _, slot := range e.Execution.GetSlots() {
 				attempts := slot.GetAttempts()
-				if orrery.State(slot.GetState()) != orrery.StateRunning || len(attempts) == 0 ||
+				if execution.State(slot.GetState()) != execution.StateRunning || len(attempts) == 0 ||
 					!h.InCore(slot.GetMember()) || e.Execution.GetElsewhere() {
 					continue
 				}
@@ -505,13 +508,13 @@ func (h *History) FillSample(replica *store.State, s *Sample) {
 				case overdue:
 					s.Unreported++
 				case absent:
-					awaitsPerson := slot.GetOrphaned() && e.Definition.Job.OnLost == orrery.OnLostWait // no lease will end it
+					awaitsPerson := slot.GetOrphaned() && e.Definition.Job.OnLost == job.OnLostWait // no lease will end it
 					if old && !awaitsPerson && !h.full(slot.GetMember(), s.At, slots) && !h.inPause(replica, slot.GetMember(), wall) {
 						s.Orphans++
 					}
 				}
 			}
-			after = orrery.ExecutionID(e.Execution.GetId())
+			after = execution.ID(e.Execution.GetId())
 		}
 		more = len(batch) == page
 	}
@@ -598,7 +601,7 @@ func (h *History) Finish(replica *store.State) {
 	list := replica.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{}}})
 	for _, j := range list.GetJobs() {
 		h.Counters = append(h.Counters, Counter{
-			Job: j.GetRecord().GetJob().GetName(), UID: orrery.UID(j.GetRecord().GetUid()),
+			Job: j.GetRecord().GetJob().GetName(), UID: job.UID(j.GetRecord().GetUid()),
 			Successes: j.GetState().GetSuccessCount(), Errors: j.GetState().GetErrorCount(),
 		})
 	}

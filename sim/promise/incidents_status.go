@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // From a minute after the last fault, a receiver's open incidents equal the status. Jobs still fail and recover then,
@@ -127,7 +127,7 @@ func (v *statusView) read(r StatusReading) {
 		}
 	}
 	for _, reason := range r.Jobs {
-		if n := v.notifyOf(reason.Job); n.On != orrery.NotifyNever && reason.Kind != attention.Approval {
+		if n := v.notifyOf(reason.Job); n.On != job.NotifyNever && reason.Kind != attention.Approval {
 			list(jobIncident+reason.Job, reportsAtOnce(n, reason.Kind))
 		}
 	}
@@ -138,15 +138,15 @@ func (v *statusView) read(r StatusReading) {
 // two readings was listed too. A slow run is an incident without being listed, if its job asks for that.
 func (v *statusView) goneSince(id string) time.Duration {
 	since := max(v.knownSince, v.listedAt[id])
-	job, isJob := strings.CutPrefix(id, jobIncident)
+	name, isJob := strings.CutPrefix(id, jobIncident)
 	if !isJob {
 		return since
 	}
-	if v.notifyOf(job).When&orrery.NewsSlow != 0 {
+	if v.notifyOf(name).When&job.NewsSlow != 0 {
 		return v.now
 	}
 	for i := range v.Processes {
-		if p := &v.Processes[i]; p.Job == job && p.Ended <= v.now && !p.Result.Succeeded {
+		if p := &v.Processes[i]; p.Job == name && p.Ended <= v.now && !p.Result.Succeeded {
 			since = max(since, p.Ended)
 		}
 	}
@@ -154,20 +154,20 @@ func (v *statusView) goneSince(id string) time.Duration {
 }
 
 // notifyOf returns the settings that a job has at the end of the run. Clients write nothing after the last fault.
-func (h *History) notifyOf(name string) orrery.Notify {
+func (h *History) notifyOf(name string) job.Notify {
 	for _, j := range h.ledger().jobs {
 		if v := j.current(); v != nil && j.name == name {
 			return v.def.Notify
 		}
 	}
-	return orrery.Notify{}
+	return job.Notify{}
 }
 
 // reportsAtOnce reports whether a kind of attention must be an incident of a job, whose notify.on is not never.
 // Scenarios delay no incident, and their notify.when has all events that a job can have, or is not set.
-func reportsAtOnce(n orrery.Notify, kind attention.Kind) bool {
+func reportsAtOnce(n job.Notify, kind attention.Kind) bool {
 	ofFailure := []attention.Kind{
 		attention.Failed, attention.Paused, attention.Stranded, attention.Notification, attention.Stuck,
 	}
-	return n.On != orrery.NotifyFailure || slices.Contains(ofFailure, kind)
+	return n.On != job.NotifyFailure || slices.Contains(ofFailure, kind)
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // alerts is a run with the receiver pager, whose last fault ends after 100 s. It ends 90 s later.
@@ -62,8 +62,8 @@ func (a alerts) fault(from, to int, verb, member string) {
 	a.Faults = append(a.Faults, Fault{Verb: verb, Members: []string{member}, From: second(from), To: second(to)})
 }
 
-func (a alerts) define(job string, n orrery.Notify) {
-	a.put(orrery.Job{Name: job, Schedule: "@every 1h", Executor: "shell", Notify: n})
+func (a alerts) define(name string, n job.Notify) {
+	a.put(job.Job{Name: name, Schedule: "@every 1h", Executor: "shell", Notify: n})
 }
 
 func TestNoIncidentIsOpenedTwice(t *testing.T) {
@@ -222,9 +222,9 @@ func TestOpenIncidentsEqualTheStatus(t *testing.T) {
 			a.got(30, "m3", "opened", noLeaderIncident, "n1")
 		})
 	}
-	notifying := func(on orrery.NotifyOn, story func(a alerts)) func(*model) {
+	notifying := func(on job.NotifyOn, story func(a alerts)) func(*model) {
 		return withAlerts(func(a alerts) {
-			a.define("backup", orrery.Notify{On: on})
+			a.define("backup", job.Notify{On: on})
 			story(a)
 		})
 	}
@@ -271,24 +271,24 @@ func TestOpenIncidentsEqualTheStatus(t *testing.T) {
 		},
 		"a wait for an approval": {setup: withAlerts(func(a alerts) { a.listsJob(100, 190, "backup", "approval") })},
 		"never, and silent": {
-			setup: notifying(orrery.NotifyNever, func(a alerts) { a.listsJob(100, 190, "backup", "failed") }),
+			setup: notifying(job.NotifyNever, func(a alerts) { a.listsJob(100, 190, "backup", "failed") }),
 		},
 		"never, but opened": {
-			setup: notifying(orrery.NotifyNever, func(a alerts) {
+			setup: notifying(job.NotifyNever, func(a alerts) {
 				a.listsJob(100, 190, "backup", "failed")
 				openedAt(10)(a)
 			}),
 			violation: stale,
 		},
 		"only failures, and a missed run": {
-			setup: notifying(orrery.NotifyFailure, func(a alerts) { a.listsJob(100, 190, "backup", "missed") }),
+			setup: notifying(job.NotifyFailure, func(a alerts) { a.listsJob(100, 190, "backup", "missed") }),
 		},
 		"only failures, and a failure": {
-			setup:     notifying(orrery.NotifyFailure, func(a alerts) { a.listsJob(100, 190, "backup", "failed") }),
+			setup:     notifying(job.NotifyFailure, func(a alerts) { a.listsJob(100, 190, "backup", "failed") }),
 			violation: missing,
 		},
 		"a job that reports slow runs": {setup: withAlerts(func(a alerts) {
-			a.define("backup", orrery.Notify{When: orrery.NewsAll})
+			a.define("backup", job.Notify{When: job.NewsAll})
 			openedAt(10)(a)
 		})},
 		"a job that a full status may have left out": {setup: withAlerts(func(a alerts) {

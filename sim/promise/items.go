@@ -3,13 +3,14 @@ package promise
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // fansOut reports whether the slots of an execution become due in order, instead of starting together.
-func (x *execution) fansOut() bool { return x.version != nil && x.version.def.FansOut() }
+func (x *executionFacts) fansOut() bool { return x.version != nil && x.version.def.FansOut() }
 
-func (x *execution) hasItems() bool { return x.version != nil && !x.version.def.Each.IsZero() }
+func (x *executionFacts) hasItems() bool { return x.version != nil && !x.version.def.Each.IsZero() }
 
 // eachItemOnce checks the processes of executions with items. Which items those are is up to the reference scheduler.
 func eachItemOnce(t *checker) {
@@ -26,19 +27,19 @@ func eachItemOnce(t *checker) {
 
 // checkSuccesses checks that no process of a slot follows a successful one, unless that was declared lost, and that
 // each slot of a successful execution has had one. In a repair, that can be a late success of an earlier execution.
-func (t *checker) checkSuccesses(x *execution, slots int) {
+func (t *checker) checkSuccesses(x *executionFacts, slots int) {
 	l, done := t.ledger(), map[int]*Process{}
 	for _, p := range l.processes[x.id] {
 		if before := done[p.Attempt.Slot]; before != nil {
 			t.violation(p.Started, "attempt %v of %s started at %s, although attempt %v had succeeded at %s",
 				p.Attempt, p.Job, moment(p.Started), before.Attempt, moment(before.Ended))
 		}
-		if a := l.assignmentOf(p); p.Result.Succeeded && a != nil && a.outcome == orrery.OutcomeSucceeded {
+		if a := l.assignmentOf(p); p.Result.Succeeded && a != nil && a.outcome == execution.OutcomeSucceeded {
 			done[p.Attempt.Slot] = p
 		}
 	}
 	spare, last := l.lateSuccessesFor(x), x.lastAttempts()
-	for slot := 0; slot < slots && x.outcome == orrery.OutcomeSucceeded; slot++ {
+	for slot := 0; slot < slots && x.outcome == execution.OutcomeSucceeded; slot++ {
 		if last[slot] == nil && spare > 0 {
 			spare--
 		} else if p := done[slot]; p == nil || p.until() > x.closed.at {
@@ -52,12 +53,12 @@ func (t *checker) checkSuccesses(x *execution, slots int) {
 
 // lateSuccessesFor counts the items that a closed repair has not run, and that had succeeded by its end in a lost attempt
 // of an execution that it repairs.
-func (l *ledger) lateSuccessesFor(x *execution) int {
+func (l *ledger) lateSuccessesFor(x *executionFacts) int {
 	indexes := map[int]bool{}
 	for old := x.repairs; old != nil; old = old.repairs {
 		for _, p := range l.processes[old.id] {
 			a := l.assignmentOf(p)
-			if p.Result.Succeeded && p.until() <= x.closed.at && a != nil && a.outcome == orrery.OutcomeLost {
+			if p.Result.Succeeded && p.until() <= x.closed.at && a != nil && a.outcome == execution.OutcomeLost {
 				indexes[p.Index] = true
 			}
 		}
@@ -99,11 +100,11 @@ func parallelRespected(t *checker) {
 }
 
 // totalOf returns the number of items or members that the percentages of an execution refer to; 0: it is not known.
-func (t *checker) totalOf(x *execution) int {
+func (t *checker) totalOf(x *executionFacts) int {
 	switch processes := t.ledger().processes[x.id]; {
 	case len(processes) > 0 && processes[0].Total > 0:
 		return processes[0].Total
-	case x.cause == orrery.CauseRepair, x.pinned:
+	case x.cause == execution.CauseRepair, x.pinned:
 		return 0
 	case x.hasItems():
 		return len(x.version.def.Each.List) + x.version.def.Each.Shards
@@ -112,7 +113,7 @@ func (t *checker) totalOf(x *execution) int {
 }
 
 // shareOf returns how many slots a step of parallel stands for; 0: all, or it is not known.
-func shareOf(p orrery.Parallel, total int) int {
+func shareOf(p job.Parallel, total int) int {
 	if p.Percent {
 		return min(total, max(1, total*p.N/100))
 	}
@@ -121,10 +122,10 @@ func shareOf(p orrery.Parallel, total int) int {
 
 // parallelAt returns how many slots of an execution could run at a point, as [shareOf] does, and whether they were
 // the rest of a canary.
-func (t *checker) parallelAt(x *execution, p point) (n int, canary bool) {
+func (t *checker) parallelAt(x *executionFacts, p point) (n int, canary bool) {
 	def, total := x.version.def, t.totalOf(x)
 	for i := 0; i < len(x.attempts) && len(def.Canary) > 0; i++ {
-		if a := x.attempts[i]; a.outcome == orrery.OutcomeSucceeded && a.ended.before(p) {
+		if a := x.attempts[i]; a.outcome == execution.OutcomeSucceeded && a.ended.before(p) {
 			n--
 		}
 	}
@@ -139,7 +140,7 @@ func (t *checker) parallelAt(x *execution, p point) (n int, canary bool) {
 
 // stoppedAt returns when stop_after slots of an execution, or one of a canary, had failed or were lost without a retry
 // left.
-func (t *checker) stoppedAt(x *execution) point {
+func (t *checker) stoppedAt(x *executionFacts) point {
 	def := x.version.def
 	var ends []point
 	for _, a := range x.attempts {
@@ -159,12 +160,12 @@ func (t *checker) stoppedAt(x *execution) point {
 
 // mostItems returns the largest number of items that open executions had together.
 func (l *ledger) mostItems() (most int) {
-	var open []*execution
+	var open []*executionFacts
 	for _, x := range l.executions {
 		if !x.hasItems() || len(l.processes[x.id]) == 0 {
 			continue
 		}
-		open = append(slices.DeleteFunc(open, func(o *execution) bool { return o.closed.before(x.created) }), x)
+		open = append(slices.DeleteFunc(open, func(o *executionFacts) bool { return o.closed.before(x.created) }), x)
 		items := 0
 		for _, o := range open {
 			items += l.processes[o.id][0].Total

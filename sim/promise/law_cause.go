@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // hasACause checks that the definition in force asks for each execution that no person has asked for. Whether it asks
@@ -23,19 +23,19 @@ func hasACause(t *checker) {
 }
 
 // lackingCause names what the definition of an execution's job should have had, or returns "".
-func (t *checker) lackingCause(x *execution) string {
+func (t *checker) lackingCause(x *executionFacts) string {
 	def := x.fired.def
 	switch source := x.source(); {
-	case x.cause == orrery.CauseScheduled, x.cause == orrery.CauseCatchUp:
+	case x.cause == execution.CauseScheduled, x.cause == execution.CauseCatchUp:
 		times, err := t.ledger().timetableOf(x.job.revision(x.fired))
 		if err == nil && (def.Disabled || (times.next(x.due-1) == 0 && x.fired.next == 0)) {
 			return "due time"
 		}
-	case x.cause == orrery.CauseBoot:
+	case x.cause == execution.CauseBoot:
 		if def.Disabled || !strings.Contains(def.Schedule, "@reboot") {
 			return "@reboot"
 		}
-	case x.cause == orrery.CauseChain:
+	case x.cause == execution.CauseChain:
 		isChained := func(v *version) bool { return len(v.def.Needs) > 0 }
 		if root := t.ledger().byID[x.root]; root != nil && !slices.ContainsFunc(x.job.inForce(root.created, x.created), isChained) {
 			return "job that it needs"
@@ -52,7 +52,7 @@ func (t *checker) lackingCause(x *execution) string {
 const triggersCheckedFrom = 9
 
 // inForce returns the versions of a job that were in force at some time between two points.
-func (j *job) inForce(from, to point) (all []*version) {
+func (j *jobFacts) inForce(from, to point) (all []*version) {
 	for i, v := range j.versions {
 		if v.before(to) && (i+1 == len(j.versions) || from.before(j.versions[i+1].point)) {
 			all = append(all, v)

@@ -3,7 +3,7 @@ package promise
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // editsCheckedFrom is the first version of the state in which an edit keeps the due times that any pause holds.
@@ -25,11 +25,11 @@ func editsDoNoHarm(t *checker) {
 			}
 			t.checks++
 			t.checkHeldKept(former, edit)
-			mayReplace := slices.ContainsFunc(j.executions, func(x *execution) bool { // a due time that had come
+			mayReplace := slices.ContainsFunc(j.executions, func(x *executionFacts) bool { // a due time that had come
 				return sameCommand(x.created, edit.point)
 			})
 			for _, x := range j.executions {
-				if len(x.attempts) > 0 && sameCommand(x.cancelled, edit.point) && x.reason != orrery.ReasonReplaced && !mayReplace {
+				if len(x.attempts) > 0 && sameCommand(x.cancelled, edit.point) && x.reason != execution.ReasonReplaced && !mayReplace {
 					t.violation(edit.at, "the edit of %s at %s has stopped its execution %d", j.name, moment(edit.at), x.id)
 				}
 			}
@@ -45,7 +45,7 @@ func (t *checker) checkHeldKept(former, edit *version) {
 	}
 	for _, d := range edit.job.decisions {
 		for _, e := range d.elements {
-			if d.version == former && sameCommand(d.point, edit.point) && e.reason == orrery.ReasonPaused {
+			if d.version == former && sameCommand(d.point, edit.point) && e.reason == execution.ReasonPaused {
 				t.violation(edit.at, "the edit of %s at %s has moved no due time, but has dropped those from %s that a pause held",
 					edit.job.name, moment(edit.at), moment(t.wall(e.due)))
 			}
@@ -64,7 +64,7 @@ func (t *checker) checkOpenDaysKept(former, edit *version) {
 	}
 	for _, d := range edit.job.decisions {
 		for _, e := range d.elements {
-			isDropped := d.version == former && sameCommand(d.point, edit.point) && e.reason == orrery.ReasonPaused
+			isDropped := d.version == former && sameCommand(d.point, edit.point) && e.reason == execution.ReasonPaused
 			if isDropped && t.hasSameDueTimes(former, edit, e.to-1) {
 				t.violation(edit.at, "the edit of the days of %s at %s has dropped the held due time %s of an open day",
 					edit.job.name, moment(edit.at), moment(t.wall(e.to)))

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -107,7 +107,8 @@ func (h *History) noteWaiting(replica *store.State) {
 		job := &def.Job
 		ask := &orrerypb.Request_Attention{Attention: &orrerypb.AttentionRequest{Job: job.Name, NowNs: h.stamp(h.End)}}
 		isPinned := len(x.GetSlots())+len(x.GetSeenBy())+len(x.GetMembers()) > 0 || x.GetProgress() != nil
-		isConfined := len(job.Tags) > 0 || job.Targets == orrery.TargetsAll || job.Scope() != "" || job.MemberOf != ""
+		isConfined := len(job.Tags) > 0 || job.Targets == placement.TargetsAll || job.Scope() != "" ||
+			job.MemberOf != ""
 		h.waiting = append(h.waiting, waitingRun{
 			id:      x.GetId(),
 			job:     job.Name,

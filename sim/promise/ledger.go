@@ -6,7 +6,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -16,40 +21,40 @@ import (
 // that was correct. Definitions, results and settings come from commands, never from the state
 // of a replica.
 type ledger struct {
-	jobs        []*job // in the order of their creation
-	executions  []*execution
-	facts       []fact  // for checkers that walk the log
-	pauses      []pause // of the scheduler
+	jobs        []*jobFacts // in the order of their creation
+	executions  []*executionFacts
+	facts       []fact      // for checkers that walk the log
+	pauses      []pauseSpan // of the scheduler
 	backfills   []*backfill
-	followUps   []*execution
+	followUps   []*executionFacts
 	commits     []point    // after the last event of each
 	catalogs    []*catalog // in order; the first one is empty
 	fencedTwice []*attempt // with a fence that another attempt has
 	revived     []revival
-	unasked     []*job       // deleted without a request
-	gaps        []*execution // records of missed due times that were not caught up
+	unasked     []*jobFacts       // deleted without a request
+	gaps        []*executionFacts // records of missed due times that were not caught up
 	settings    []settings
 	inspections []inspection
 	mostOpen    int // concurrent executions
 	mostJobs    int // existing at the same time
 
-	former orrery.ExecutionID // the last one before the history
+	former execution.ID // the last one before the history
 
-	formerOpen     map[orrery.ExecutionID]bool // those of them that are open
-	formerReopened map[*orrerypb.Event]bool    // the resumptions that have taken back the end of one of them
+	formerOpen     map[execution.ID]bool    // those of them that are open
+	formerReopened map[*orrerypb.Event]bool // the resumptions that have taken back the end of one of them
 
 	timetables map[timetableKey]*timetable
-	byUID      map[orrery.UID]*job
-	byID       map[orrery.ExecutionID]*execution
-	byFence    map[orrery.Fence]*attempt           // the first with each fence
-	processes  map[orrery.ExecutionID][]*Process   // by start
-	parents    map[orrery.ExecutionID][]*execution // see parentsOf
+	byUID      map[job.UID]*jobFacts
+	byID       map[execution.ID]*executionFacts
+	byFence    map[execution.Fence]*attempt       // the first with each fence
+	processes  map[execution.ID][]*Process        // by start
+	parents    map[execution.ID][]*executionFacts // see parentsOf
 }
 
 // settings are those of the cluster from a point on.
 type settings struct {
 	point
-	config orrery.ClusterConfig
+	config job.ClusterConfig
 }
 
 // point is a position in the log.
@@ -73,33 +78,33 @@ func (p point) before(q point) bool { return p.seq > 0 && (q.seq == 0 || p.seq <
 type fact struct {
 	point
 	written *version
-	deleted *job
-	closed  *execution
+	deleted *jobFacts
+	closed  *executionFacts
 	chained *chainDecision
-	repair  *execution // that was created, or reopened: its end will replace another
+	repair  *executionFacts // that was created, or reopened: its end will replace another
 }
 
 // chainDecision is a committed chain decision.
 type chainDecision struct {
 	key   chainKey
-	child *execution
+	child *executionFacts
 }
 
 // chainKey identifies a chain decision. For a child with one need, parent is the execution that
 // ended; for a join, it is the root of the tree.
 type chainKey struct {
-	parent orrery.ExecutionID
-	child  orrery.UID
+	parent execution.ID
+	child  job.UID
 }
 
-// job has everything written and decided for one uid.
-type job struct {
+// jobFacts has everything written and decided for one uid.
+type jobFacts struct {
 	formerNames []formerName // oldest first
 
-	fired   map[int64][]*execution // by due time
-	initial *orrerypb.JobState     // nil unless it existed before the history
+	fired   map[int64][]*executionFacts // by due time
+	initial *orrerypb.JobState          // nil unless it existed before the history
 
-	uid     orrery.UID
+	uid     job.UID
 	name    string
 	created int64 // stamp of the first write
 	updated int64 // the latest stamp of a write
@@ -110,38 +115,38 @@ type job struct {
 	versions   []*version // in order
 	deleted    point
 	decisions  []*decision
-	executions []*execution
-	formerEnds []*execution // of all of them
+	executions []*executionFacts
+	formerEnds []*executionFacts // of all of them
 	bookings   []*booking
 	keys       map[string]*booking // the latest with each key
 	open       int                 // executions, so far
 	over       point               // it is ephemeral, has succeeded, and was not written since
 
-	rerun   point          // when a person last made its early due times due again
-	cleared point          // its history, for the last time
-	ended   orrery.Outcome // outcome of the last execution
-	trouble orrery.News    // problems since the last recovery
-	missed  int64          // stamp of the last report of a missed run since the last recovery; 0: none
-	slow    int            // open executions reported as slow
+	rerun   point             // when a person last made its early due times due again
+	cleared point             // its history, for the last time
+	ended   execution.Outcome // outcome of the last execution
+	trouble job.News          // problems since the last recovery
+	missed  int64             // stamp of the last report of a missed run since the last recovery; 0: none
+	slow    int               // open executions reported as slow
 	backlog backlog
 }
 
 // revival is a decision about an ephemeral job that had succeeded.
 type revival struct {
 	point
-	job  *job
+	job  *jobFacts
 	over point
 }
 
 // version is a version of a job, starting with its write.
 type version struct {
 	point
-	job    *job
+	job    *jobFacts
 	number uint64
-	def    orrery.Job
-	config orrery.ClusterConfig // current at the write
-	toggle bool                 // it only enabled or disabled the job
-	next   int64                // the head it set or kept; 0: none
+	def    job.Job
+	config job.ClusterConfig // current at the write
+	toggle bool              // it only enabled or disabled the job
+	next   int64             // the head it set or kept; 0: none
 
 	namesRules bool // otherwise def has those of the state that it was written in
 	overtakes  bool // its head is before a due time that was decided early, so the time in between is undecided
@@ -163,7 +168,7 @@ type decision struct {
 	next     int64 // the head after it; 0: none
 	elements []element
 	version  *version // current then; nil: none
-	config   orrery.ClusterConfig
+	config   job.ClusterConfig
 	paused   bool
 	undone   bool // it makes future due times undecided again: the cluster's time was ahead
 }
@@ -184,14 +189,14 @@ func (d *decision) last() int64 {
 type element struct {
 	due       int64
 	to        int64 // 0: it fires
-	reason    orrery.Reason
+	reason    execution.Reason
 	catchUp   bool
-	passed    bool       // the state passed over it, as it had fired early
-	execution *execution // nil for a span, and if it was passed over
+	passed    bool            // the state passed over it, as it had fired early
+	execution *executionFacts // nil for a span, and if it was passed over
 }
 
-// execution is one firing of a job.
-type execution struct {
+// executionFacts is one firing of a job.
+type executionFacts struct {
 	work
 	settled      bool // its success has ended undone work or lateness
 	leftDateOwed bool // it has succeeded with values of its own, while the regular work for its date was undone
@@ -199,49 +204,49 @@ type execution struct {
 
 	undone point // when a person, or a state before version 7, made its due time due again
 
-	newer orrery.Outcome // if it has ended again: that of the newest run that had ended then; none unless that is newer
+	newer execution.Outcome // if it has ended again: that of the newest run that had ended then; none unless that is newer
 
-	id          orrery.ExecutionID
-	job         *job
-	fired       *version // under which it was created
-	version     *version // that it runs: it follows edits until it has members
-	edited      point    // when it last did
-	holds       []pause  // while its job was paused or disabled
-	cause       orrery.CauseKind
+	id          execution.ID
+	job         *jobFacts
+	fired       *version    // under which it was created
+	version     *version    // that it runs: it follows edits until it has members
+	edited      point       // when it last did
+	holds       []pauseSpan // while its job was paused or disabled
+	cause       execution.CauseKind
 	due         int64
-	root        orrery.ExecutionID
+	root        execution.ID
 	created     point
-	date        orrery.Date
+	date        schedule.Date
 	backfill    *backfill         // that it belongs to; nil: none
 	booking     *booking          // that it was created for; nil: none
 	given       map[string]string // values of parameters
-	repairs     *execution        // nil: it is no repair
+	repairs     *executionFacts   // nil: it is no repair
 	marked      *orrerypb.Repair  // that marked it as done; nil: none
 	pinned      bool              // its members were fixed when it was created
 	waiting     point             // when it began to wait for other jobs
 	freed       point             // when they had ended as required
 	forced      point             // when a user released it
-	laterWaits  []pause           // for other jobs, after it had passed them once
+	laterWaits  []pauseSpan       // for other jobs, after it had passed them once
 	redatedBy   int64             // how far steps of the time have moved its creation while it was open, in nanoseconds
 	released    point             // when its turn in a backfill last came
 	steppedBack bool              // it has given that turn to a regular run
 	permitted   point             // when overlap allowed it to start
-	formerTurns []pause           // in which it was permitted, until a resumed attempt took that back
+	formerTurns []pauseSpan       // in which it was permitted, until a resumed attempt took that back
 	ready       point             // when it last began to wait for its first members
 	policy      *version          // current then
 	closed      point
-	formerEnds  []*execution // copies from each time that it was reopened
-	reopened    point        // of such a copy
-	cancelled   point        // when further attempts were ruled out
-	sparesSkips bool         // it ended under a version in which an attempt that never started is no error
-	dropped     bool         // it was cancelled with its backfill before it started
-	outcome     orrery.Outcome
-	reason      orrery.Reason
+	formerEnds  []*executionFacts // copies from each time that it was reopened
+	reopened    point             // of such a copy
+	cancelled   point             // when further attempts were ruled out
+	sparesSkips bool              // it ended under a version in which an attempt that never started is no error
+	dropped     bool              // it was cancelled with its backfill before it started
+	outcome     execution.Outcome
+	reason      execution.Reason
 	skippedBy   *version // current when it was skipped
 	others      int      // open executions of its job when it was skipped
 	attempts    []*attempt
-	withdrawn   []*attempt       // taken back, as they never started
-	placement   orrery.Placement // asked for when its members were chosen
+	withdrawn   []*attempt          // taken back, as they never started
+	placement   placement.Placement // asked for when its members were chosen
 
 	// The member of the first attempt of each slot, also if that was withdrawn; "": none yet.
 	chosen []string
@@ -257,9 +262,9 @@ type execution struct {
 	redoes       bool     // it repairs a success, and the jobs after it follow anew
 	dealtWith    bool     // it has a repair, or its undone work was done or dismissed
 
-	taker       *execution   // that has taken over from its retries, so that no job follows it; nil: none
-	replacesDue bool         // a due time was skipped because this execution was to do its work
-	adopted     []*execution // see adoptedBy
+	taker       *executionFacts   // that has taken over from its retries, so that no job follows it; nil: none
+	replacesDue bool              // a due time was skipped because this execution was to do its work
+	adopted     []*executionFacts // see adoptedBy
 
 	author   string   // who has asked for it; "": nobody known
 	asked    point    // when it last asked for an approval
@@ -288,20 +293,20 @@ type requiredNotification struct {
 
 // attempt is one assignment of a slot.
 type attempt struct {
-	id        orrery.AttemptID
-	fence     orrery.Fence
+	id        execution.AttemptID
+	fence     execution.Fence
 	member    string
-	x         *execution
+	x         *executionFacts
 	version   *version // of x at the assignment; if the attempt is withdrawn, x follows edits again
 	assigned  point
-	reported  point         // the first committed Finish, with or without an effect
-	ended     point         // when its result was recorded, perhaps late
-	lost      point         // when it was declared lost before that
-	firstLost point         // when it was first declared lost, even if it was resumed since
-	resumed   point         // when its loss was last taken back; lost has not happened then
-	lostFor   orrery.Reason // why it was declared lost
-	withdrawn point         // when the state withdrew it, as it never started; it is not in x.attempts then
-	outcome   orrery.Outcome
+	reported  point            // the first committed Finish, with or without an effect
+	ended     point            // when its result was recorded, perhaps late
+	lost      point            // when it was declared lost before that
+	firstLost point            // when it was first declared lost, even if it was resumed since
+	resumed   point            // when its loss was last taken back; lost has not happened then
+	lostFor   execution.Reason // why it was declared lost
+	withdrawn point            // when the state withdrew it, as it never started; it is not in x.attempts then
+	outcome   execution.Outcome
 	result    *orrerypb.Result // as recorded
 
 	cancelled bool     // a person has cancelled its item alone
@@ -316,11 +321,11 @@ func (a *attempt) over() point {
 	return a.ended
 }
 
-// pause is a pause of the scheduler. If to did not happen, it is still paused.
-type pause struct{ from, to point }
+// pauseSpan is a pause of the scheduler. If to did not happen, it is still paused.
+type pauseSpan struct{ from, to point }
 
 // current returns the current version, or nil if the job is deleted or was never written.
-func (j *job) current() *version {
+func (j *jobFacts) current() *version {
 	if j.deleted.happened() || len(j.versions) == 0 {
 		return nil
 	}
@@ -328,7 +333,7 @@ func (j *job) current() *version {
 }
 
 // version returns a version as it was written, under the latest rules of the cluster, or nil.
-func (j *job) version(number uint64) (found *version) {
+func (j *jobFacts) version(number uint64) (found *version) {
 	for _, v := range j.versions {
 		if v.number == number && (found == nil || v.config.Compat != found.config.Compat || v.config.Zone != found.config.Zone) {
 			found = v
@@ -338,7 +343,7 @@ func (j *job) version(number uint64) (found *version) {
 }
 
 // revision returns a version with the latest calendars and settings that it has had so far.
-func (j *job) revision(v *version) *version {
+func (j *jobFacts) revision(v *version) *version {
 	for _, later := range j.versions {
 		if later.number == v.number {
 			v = later
@@ -358,7 +363,7 @@ func (a *attempt) slotBefore() *attempt {
 }
 
 // attempt returns the assignment of an attempt with a fence, or nil.
-func (l *ledger) attempt(id orrery.AttemptID, fence orrery.Fence) *attempt {
+func (l *ledger) attempt(id execution.AttemptID, fence execution.Fence) *attempt {
 	if a := l.byFence[fence]; a == nil || a.id == id {
 		return a
 	}
@@ -383,26 +388,26 @@ func (h *History) ledger() *ledger {
 
 func readLog(h *History) *ledger {
 	l := &ledger{
-		byUID: map[orrery.UID]*job{}, byID: make(map[orrery.ExecutionID]*execution, len(h.Processes)),
-		byFence:   make(map[orrery.Fence]*attempt, len(h.Processes)),
-		processes: make(map[orrery.ExecutionID][]*Process, len(h.Processes)),
+		byUID: map[job.UID]*jobFacts{}, byID: make(map[execution.ID]*executionFacts, len(h.Processes)),
+		byFence:   make(map[execution.Fence]*attempt, len(h.Processes)),
+		processes: make(map[execution.ID][]*Process, len(h.Processes)),
 	}
 	l.timetables = map[timetableKey]*timetable{}
 	l.catalogs = []*catalog{
 		{
 			calendars:  &calendars{dates: map[string][]string{}},
-			pauses:     map[string]orrery.Pause{},
+			pauses:     map[string]pause.Pause{},
 			capacities: map[string]int64{},
-			scopes:     map[string]orrery.Scope{},
+			scopes:     map[string]access.Scope{},
 		},
 	}
 	r := reader{
 		ledger:   l,
 		members:  h.Members,
 		isUnread: h.Opening != nil && h.Opening.Meta.GetRestored().GetUnread() != nil,
-		openIn:   map[orrery.ExecutionID]int{},
+		openIn:   map[execution.ID]int{},
 		after:    map[chainKey]work{},
-		config:   orrery.ClusterConfig{}.WithDefaults(),
+		config:   job.ClusterConfig{}.WithDefaults(),
 		wrote:    make(map[uint64]*Logged, len(h.Logged)),
 	}
 	for i := range h.Logged {
@@ -432,7 +437,7 @@ func admitted(c *Commit) bool { return c.Entry != nil && c.Entry.GetTerm() == c.
 
 // jobVersion identifies a version of a job.
 type jobVersion struct {
-	uid    orrery.UID
+	uid    job.UID
 	number uint64
 }
 
@@ -449,7 +454,7 @@ type Opening struct {
 	At   time.Duration
 	Meta *orrerypb.StateMeta
 	Jobs []*orrerypb.JobView
-	Open []orrery.ExecutionID // the executions that had not ended
+	Open []execution.ID // the executions that had not ended
 
 	Named []*orrerypb.NamedRecord // all versions of the calendars and pauses
 
@@ -477,8 +482,8 @@ func (r *reader) begin(h *History) {
 	r.at = o.At
 	r.term = 0
 	r.seq = 1
-	r.former = orrery.ExecutionID(o.Meta.GetLastExecution())
-	r.formerOpen = map[orrery.ExecutionID]bool{}
+	r.former = execution.ID(o.Meta.GetLastExecution())
+	r.formerOpen = map[execution.ID]bool{}
 	r.formerReopened = map[*orrerypb.Event]bool{}
 	for _, id := range o.Open {
 		r.formerOpen[id] = true
@@ -488,7 +493,7 @@ func (r *reader) begin(h *History) {
 	r.upgraded = o.Meta.GetSharesUsers() || (r.raised > 1 && r.raised < version7)
 	r.config = wire.ToConfig(o.Meta.GetConfig()).WithDefaults()
 	if r.paused {
-		r.pauses = append(r.pauses, pause{from: r.point})
+		r.pauses = append(r.pauses, pauseSpan{from: r.point})
 	}
 	for _, n := range slices.SortedFunc(slices.Values(o.Named), func(a, b *orrerypb.NamedRecord) int {
 		return cmp.Compare(a.GetRevision(), b.GetRevision())
@@ -509,19 +514,19 @@ func (r *reader) begin(h *History) {
 // addExisting enters a job whose due times before its next one were decided earlier.
 func (r *reader) addExisting(view *orrerypb.JobView) {
 	record, state := view.GetRecord(), view.GetState()
-	j := &job{
-		uid:     orrery.UID(record.GetUid()),
+	j := &jobFacts{
+		uid:     job.UID(record.GetUid()),
 		name:    record.GetJob().GetName(),
 		created: record.GetCreatedNs(),
 		keys:    map[string]*booking{},
 		open:    int(state.GetOpen()),
-		ended:   orrery.Outcome(state.GetLastOutcome()),
-		trouble: orrery.News(state.GetTrouble()),
+		ended:   execution.Outcome(state.GetLastOutcome()),
+		trouble: job.News(state.GetTrouble()),
 		missed:  state.GetMissedNs(),
-		fired:   map[int64][]*execution{},
+		fired:   map[int64][]*executionFacts{},
 		initial: state,
 		backlog: backlog{
-			late:    orrery.Date(state.GetLate().GetDate()),
+			late:    schedule.Date(state.GetLate().GetDate()),
 			partial: state.GetUndone()+state.GetUndoneDropped() > 0 || state.GetOpen() > 0,
 		},
 	}
@@ -556,7 +561,7 @@ func (r *reader) addExisting(view *orrerypb.JobView) {
 
 // predatesHistory reports whether an execution, or the one that its chain began with, existed before
 // the history.
-func (r *reader) predatesHistory(x *execution) bool {
+func (r *reader) predatesHistory(x *executionFacts) bool {
 	return x.id <= r.former || (x.root != 0 && x.root <= r.former)
 }
 
@@ -568,7 +573,7 @@ func (w *revisions) begin() {
 	for _, view := range w.Opening.Jobs {
 		s := view.GetState()
 		version := view.GetRecord().GetVersion()
-		w.jobs[orrery.UID(s.GetUid())] = &jobHead{
+		w.jobs[job.UID(s.GetUid())] = &jobHead{
 			version:  version,
 			under:    version,
 			disabled: s.GetDisabled(),
@@ -581,22 +586,22 @@ func (w *revisions) begin() {
 // The functions below model compat: dkron, as docs/dkron.md describes it.
 
 // followsDkron reports whether a job runs by Dkron's rules.
-func followsDkron(def orrery.Job, cfg orrery.ClusterConfig) bool {
-	return cmp.Or(def.Compat, cfg.Compat) == orrery.CompatDkron
+func followsDkron(def job.Job, cfg job.ClusterConfig) bool {
+	return cmp.Or(def.Compat, cfg.Compat) == schedule.CompatDkron
 }
 
 // withCompat returns a definition with the defaults of the scheduler whose rules it follows.
-func withCompat(def orrery.Job, cfg orrery.ClusterConfig) orrery.Job {
+func withCompat(def job.Job, cfg job.ClusterConfig) job.Job {
 	if !followsDkron(def, cfg) {
 		return def
 	}
-	def.Retry.Node = cmp.Or(def.Retry.Node, orrery.RetrySame)
-	def.Retry.Backoff = cmp.Or(def.Retry.Backoff, orrery.Backoff{
+	def.Retry.Node = cmp.Or(def.Retry.Node, job.RetrySame)
+	def.Retry.Backoff = cmp.Or(def.Retry.Backoff, job.Backoff{
 		Initial: 500 * time.Millisecond,
 		Max:     10 * time.Second,
 		Jitter:  -1,
 	})
-	def.DST = cmp.Or(def.DST, orrery.DST{Gap: orrery.GapSkip, Repeat: orrery.RepeatBoth})
+	def.DST = cmp.Or(def.DST, schedule.DST{Gap: schedule.GapSkip, Repeat: schedule.RepeatBoth})
 	if strings.HasPrefix(def.Schedule, "@") {
 		def.Timezone = ""
 	}
@@ -604,29 +609,29 @@ func withCompat(def orrery.Job, cfg orrery.ClusterConfig) orrery.Job {
 }
 
 // followsDkron reports whether the execution was fired under Dkron's rules.
-func (x *execution) followsDkron() bool { return x.version != nil && x.version.followsDkron() }
+func (x *executionFacts) followsDkron() bool { return x.version != nil && x.version.followsDkron() }
 
 func (v *version) followsDkron() bool { return followsDkron(v.def, v.config) }
 
 // tally returns what a closed execution adds to the counters of its job. Dkron counts attempts, not executions.
-func (x *execution) tally() (successes, errors uint64) {
-	if x.outcome == orrery.OutcomeSkipped || x.outcome == orrery.OutcomeCancelled {
+func (x *executionFacts) tally() (successes, errors uint64) {
+	if x.outcome == execution.OutcomeSkipped || x.outcome == execution.OutcomeCancelled {
 		return 0, 0
 	}
 	if !x.followsDkron() {
-		if x.outcome == orrery.OutcomeSucceeded {
+		if x.outcome == execution.OutcomeSucceeded {
 			return 1, 0
 		}
 		return 0, 1
 	}
 	for _, a := range x.attempts {
-		if a.outcome == orrery.OutcomeSucceeded && !a.lost.happened() {
+		if a.outcome == execution.OutcomeSucceeded && !a.lost.happened() {
 			successes++
-		} else if a.outcome != orrery.OutcomeSkipped || a.lost.happened() || !x.sparesSkips {
+		} else if a.outcome != execution.OutcomeSkipped || a.lost.happened() || !x.sparesSkips {
 			errors++
 		}
 	}
-	if x.outcome != orrery.OutcomeSucceeded {
+	if x.outcome != execution.OutcomeSucceeded {
 		errors = max(errors, 1)
 	}
 	return successes, errors
@@ -634,10 +639,12 @@ func (x *execution) tally() (successes, errors uint64) {
 
 // partial reports whether a closed execution has both successful and failed attempts that count. Dkron does not take
 // that for a success: no job runs after it, and an ephemeral job stays.
-func (x *execution) partial() bool {
+func (x *executionFacts) partial() bool {
 	successes, errors := x.tally()
 	return successes > 0 && errors > 0
 }
 
 // ignoresOverlap reports whether the execution ignores the overlap policy, as Dkron's manual runs do.
-func (x *execution) ignoresOverlap() bool { return x.cause == orrery.CauseManual && x.followsDkron() }
+func (x *executionFacts) ignoresOverlap() bool {
+	return x.cause == execution.CauseManual && x.followsDkron()
+}

@@ -11,7 +11,7 @@ type backfill struct {
 	point
 	id         uint64
 	request    *orrerypb.StartBackfillRequest // nil: it is not known
-	executions []*execution
+	executions []*executionFacts
 	cancelled  point
 	owesRest   bool  // a failure has cancelled it, so its cancelled executions are undone
 	stopped    point // when it was cancelled together with its running executions
@@ -41,18 +41,18 @@ func (r *reader) cancelled(b *backfill) {
 	r.stops = r.stops[1:]
 }
 
-func (x *execution) ofBackfill() bool { return x.backfill != nil }
+func (x *executionFacts) ofBackfill() bool { return x.backfill != nil }
 
 // stuck reports whether all open runs of a backfill waited for other jobs just before a point.
 func (b *backfill) stuck(p point) bool {
-	return !slices.ContainsFunc(b.executions, func(x *execution) bool { return x.openAt(p) && !x.waitsAt(p) })
+	return !slices.ContainsFunc(b.executions, func(x *executionFacts) bool { return x.openAt(p) && !x.waitsAt(p) })
 }
 
 // giveUpTurn ends the permission of an execution that gets a new one. A run of a backfill has filled its job until
 // then, either itself or through the run that it has stepped back for.
-func (x *execution) giveUpTurn(at point) {
+func (x *executionFacts) giveUpTurn(at point) {
 	if x.backfill != nil && x.permitted.happened() && x.permitted.at < at.at {
-		x.formerTurns = append(x.formerTurns, pause{from: x.permitted, to: at})
+		x.formerTurns = append(x.formerTurns, pauseSpan{from: x.permitted, to: at})
 	}
 	x.permitted = point{}
 }

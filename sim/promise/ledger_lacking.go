@@ -5,14 +5,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // This file derives which members a run on all members lacks, if it is no roll.
 
 // noteLacking updates the members that x lacks, for an event that assigns an attempt.
-func (r *reader) noteLacking(x *execution, e *orrerypb.Event) {
+func (r *reader) noteLacking(x *executionFacts, e *orrerypb.Event) {
 	if r.raised < fineWorkFrom || x.version == nil || x.fansOut() {
 		return
 	}
@@ -30,10 +30,10 @@ func (r *reader) isMissed(name string) bool {
 }
 
 // takeLacking lets a new repair lack the members that its original lacks, except those that it is for.
-func (r *reader) takeLacking(x *execution) {
+func (r *reader) takeLacking(x *executionFacts) {
 	switch old := x.repairs; {
 	case old == nil, x.hasItems(), x.redoes:
-	case old.outcome != orrery.OutcomeSucceeded:
+	case old.outcome != execution.OutcomeSucceeded:
 		x.lacking = slices.Clone(old.lacking)
 	case slices.ContainsFunc(old.lacking, r.isMissed):
 		x.lacking = slices.DeleteFunc(slices.Clone(old.lacking), r.isMissed)
@@ -41,16 +41,16 @@ func (r *reader) takeLacking(x *execution) {
 }
 
 // settleMembers notes on which members an execution that has just ended has caught up with undone work.
-func (r *reader) settleMembers(x *execution) {
+func (r *reader) settleMembers(x *executionFacts) {
 	b := &x.job.backlog
 	hasCaughtUp := func(name string) bool {
 		return slices.ContainsFunc(slices.Collect(maps.Values(x.lastAttempts())), func(a *attempt) bool {
-			return a.member == name && a.outcome == orrery.OutcomeSucceeded
+			return a.member == name && a.outcome == execution.OutcomeSucceeded
 		})
 	}
 	b.remove(func(u *undone) bool {
 		old := u.x
-		isRepair := func(y *execution) bool { return y.repairs == old && !y.gaveWay() }
+		isRepair := func(y *executionFacts) bool { return y.repairs == old && !y.gaveWay() }
 		chosen := old.original().named
 		isChosen := old.subject != x.subject && slices.ContainsFunc(chosen, hasCaughtUp) && !old.fansOut()
 		switch {
@@ -68,7 +68,7 @@ func (r *reader) settleMembers(x *execution) {
 		case x.covers(u.task):
 		case !r.isAskedFor(x) && x.subject != u.subject:
 			return false
-		case x.cause == orrery.CauseChain, len(x.version.def.Params)+len(old.version.def.Params) > 0:
+		case x.cause == execution.CauseChain, len(x.version.def.Params)+len(old.version.def.Params) > 0:
 			b.partial = true // the log does not show all values, so the reference scheduler judges this
 			return u.leftOut
 		}
@@ -78,8 +78,8 @@ func (r *reader) settleMembers(x *execution) {
 }
 
 // hasOtherValuesThan reports whether two manual executions of one version were given different values.
-func (x *execution) hasOtherValuesThan(y *execution) bool {
+func (x *executionFacts) hasOtherValuesThan(y *executionFacts) bool {
 	ofX, _, _ := strings.Cut(x.subject, " the item ")
 	ofY, _, _ := strings.Cut(y.subject, " the item ")
-	return x.cause == orrery.CauseManual && y.cause == x.cause && x.version == y.version && ofX != ofY
+	return x.cause == execution.CauseManual && y.cause == x.cause && x.version == y.version && ofX != ofY
 }

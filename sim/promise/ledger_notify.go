@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -15,30 +16,30 @@ import (
 // requested. Before it, all ends are reported to the members' receiver.
 const startsNotifiedFrom = 2
 
-func (r *reader) requireStart(x *execution) {
+func (r *reader) requireStart(x *executionFacts) {
 	if r.raised < startsNotifiedFrom || x.version == nil {
 		return
 	}
 	own, members := x.version.def.Notify.NotifiesStart(r.config.Notify)
 	r.require(x, store.NotificationBefore, own, members)
 	if r.raised >= newsFrom && x.version.def.Notify.SlowAfter > 0 {
-		own, members := x.version.def.Notify.Receivers(r.config.Notify, orrery.Occasion{News: orrery.NewsSlow})
-		if own || members != orrery.AudienceNone {
+		own, members := x.version.def.Notify.Receivers(r.config.Notify, job.Occasion{News: job.NewsSlow})
+		if own || members != job.AudienceNone {
 			x.slowAfter = x.version.def.Notify.SlowAfter
 		}
 	}
 }
 
-func (r *reader) requireEnd(x *execution) {
+func (r *reader) requireEnd(x *executionFacts) {
 	switch {
-	case x.outcome == orrery.OutcomeSkipped:
+	case x.outcome == execution.OutcomeSkipped:
 	case r.raised < startsNotifiedFrom:
 		r.require(x, store.NotificationAfter, false, true)
 	case x.version == nil:
 	case r.raised < newsFrom:
 		own, members := x.version.def.Notify.NotifiesEnd(r.config.Notify, x.outcome)
 		r.require(x, store.NotificationAfter, own, members)
-	case r.raised >= fineWorkFrom && x.cause == orrery.CauseRepair && x.reason == orrery.ReasonIncomplete && len(x.attempts) == 0:
+	case r.raised >= fineWorkFrom && x.cause == execution.CauseRepair && x.reason == execution.ReasonIncomplete && len(x.attempts) == 0:
 		x.restatesFailure = true
 		r.endOf(x)
 	case x.formerEnds == nil:
@@ -48,12 +49,12 @@ func (r *reader) requireEnd(x *execution) {
 	default:
 		r.requireNews(x, notificationCorrected, r.endOf(x))
 	}
-	if x.outcome != orrery.OutcomeSkipped && !x.dropped && !x.outdated() {
+	if x.outcome != execution.OutcomeSkipped && !x.dropped && !x.outdated() {
 		x.job.ended = x.outcome
 	}
 }
 
-func (r *reader) require(x *execution, kind string, own, members bool) {
+func (r *reader) require(x *executionFacts, kind string, own, members bool) {
 	if own {
 		x.notifications = append(x.notifications, requiredNotification{r.at, kind, true})
 	}
@@ -69,43 +70,43 @@ const newsFrom = 5
 // them out. With a start_deadline, they are also reported to whoever hears of failures.
 const missedByDefaultFrom = 7
 
-func (r *reader) requireNews(x *execution, kind string, o orrery.Occasion) bool {
+func (r *reader) requireNews(x *executionFacts, kind string, o job.Occasion) bool {
 	if x.version == nil {
 		return false
 	}
 	notify, cluster := x.version.def.Notify, r.config.Notify
 	if r.raised >= missedByDefaultFrom && cluster.When == 0 {
-		cluster.When = orrery.NewsFailure | orrery.NewsRecovery | orrery.NewsMissed
+		cluster.When = job.NewsFailure | job.NewsRecovery | job.NewsMissed
 	}
 	own, members := notify.Receivers(cluster, o)
 	hasDeadline := x.version.def.StartDeadline > 0 || x.version.def.Elsewhere()
 	if r.raised >= missedByDefaultFrom && kind == store.NotificationMissed &&
-		hasDeadline && notify.When == 0 && notify.On != orrery.NotifyNever {
-		_, members = orrery.Notify{}.Receivers(cluster, o)
+		hasDeadline && notify.When == 0 && notify.On != job.NotifyNever {
+		_, members = job.Notify{}.Receivers(cluster, o)
 		own = notify.After.URL != ""
 	}
-	r.require(x, kind, own, members != orrery.AudienceNone)
-	return own || members != orrery.AudienceNone
+	r.require(x, kind, own, members != job.AudienceNone)
+	return own || members != job.AudienceNone
 }
 
 // endOf returns what to report about the end of an execution.
-func (r *reader) endOf(x *execution) orrery.Occasion {
-	o := orrery.Occasion{Ended: x.outcome}
+func (r *reader) endOf(x *executionFacts) job.Occasion {
+	o := job.Occasion{Ended: x.outcome}
 	if x.slow.happened() && x.formerEnds == nil {
 		x.job.slow--
 	}
 	switch {
 	case x.outdated() && isFailure(x.outcome):
-		o.News = orrery.NewsFailure
+		o.News = job.NewsFailure
 	case x.outdated():
 	case isFailure(x.outcome):
-		o.News = orrery.NewsFailure
-		if len(x.attempts) == 0 && !x.missed.happened() && x.reason != orrery.ReasonIncomplete &&
-			x.reason != orrery.ReasonParameters && !(x.fansOut() && (x.assigned || x.pinned)) {
-			o.News |= orrery.NewsMissed
+		o.News = job.NewsFailure
+		if len(x.attempts) == 0 && !x.missed.happened() && x.reason != execution.ReasonIncomplete &&
+			x.reason != execution.ReasonParameters && !(x.fansOut() && (x.assigned || x.pinned)) {
+			o.News |= job.NewsMissed
 		}
 		r.trouble(x.job, o.News)
-	case x.outcome == orrery.OutcomeSucceeded:
+	case x.outcome == execution.OutcomeSucceeded:
 		r.trouble(x.job, 0)
 		x.mayRecover = x.job.backlog.partial && r.raised >= owedFrom
 		if !x.mayRecover && r.recovers(x) {
@@ -120,7 +121,7 @@ func (r *reader) endOf(x *execution) orrery.Occasion {
 
 // recovers reports whether a success ends the problems of its job: it must leave nothing slow, undone or late. One of a
 // backfill must have settled something itself.
-func (r *reader) recovers(x *execution) bool {
+func (r *reader) recovers(x *executionFacts) bool {
 	if x.job.slow != 0 || (x.ofBackfill() && r.raised >= version7 && !x.settled) {
 		return false
 	}
@@ -129,9 +130,9 @@ func (r *reader) recovers(x *execution) bool {
 }
 
 // trouble adds a problem of a job. Problems from before version 5 count only as failures.
-func (r *reader) trouble(j *job, news orrery.News) {
-	if j.trouble == 0 && (j.ended == orrery.OutcomeFailed || j.ended == orrery.OutcomeLost) {
-		j.trouble = orrery.NewsFailure
+func (r *reader) trouble(j *jobFacts, news job.News) {
+	if j.trouble == 0 && (j.ended == execution.OutcomeFailed || j.ended == execution.OutcomeLost) {
+		j.trouble = job.NewsFailure
 	}
 	j.trouble |= news
 }
@@ -139,13 +140,13 @@ func (r *reader) trouble(j *job, news orrery.News) {
 // missed handles an execution that did not start, or a record of due times for which there was
 // no execution.
 func (r *reader) missed(e *orrerypb.Event) {
-	var x *execution
+	var x *executionFacts
 	if e.GetSkippedToNs() == 0 {
 		x = r.execution(e)
 	} else {
 		j := r.job(e)
-		x = &execution{
-			id:      orrery.ExecutionID(e.GetExecution()),
+		x = &executionFacts{
+			id:      execution.ID(e.GetExecution()),
 			job:     j,
 			version: j.version(e.GetVersion()),
 			created: r.point,
@@ -153,16 +154,16 @@ func (r *reader) missed(e *orrerypb.Event) {
 		r.gaps = append(r.gaps, x)
 	}
 	x.missed = r.point
-	r.trouble(x.job, orrery.NewsMissed)
+	r.trouble(x.job, job.NewsMissed)
 	if x.version != nil {
 		list := cmp.Or(x.version.def.Notify.When, r.config.Notify.When)
-		x.missedUnasked = list != 0 && list&orrery.NewsMissed == 0
+		x.missedUnasked = list != 0 && list&job.NewsMissed == 0
 	}
 	reported := x.job.missed != 0 && r.stamp-x.job.missed < int64(store.MissedAgain)
 	if reported {
 		return
 	}
-	required := r.requireNews(x, store.NotificationMissed, orrery.Occasion{News: orrery.NewsMissed})
+	required := r.requireNews(x, store.NotificationMissed, job.Occasion{News: job.NewsMissed})
 	if required || x.id <= r.former { // the notification of one from before the history is not followed
 		x.job.missed = r.stamp
 	}

@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // trackOutdated lists the successes that lack what the repair of a parent has brought, in the chains that have ended.
 // An end's consequences come after its event, so call it before the next end, and after each commit.
 func (r *reader) trackOutdated() {
-	r.repaired = slices.DeleteFunc(r.repaired, func(root orrery.ExecutionID) bool {
+	r.repaired = slices.DeleteFunc(r.repaired, func(root execution.ID) bool {
 		if r.openIn[root] > 0 {
 			return false
 		}
@@ -27,7 +28,7 @@ func (r *reader) trackOutdated() {
 }
 
 // mayHaveLeftHistory reports whether as many later executions have ended as the key history of the job keeps.
-func (x *execution) mayHaveLeftHistory() bool {
+func (x *executionFacts) mayHaveLeftHistory() bool {
 	later := 0
 	for _, y := range x.job.executions {
 		if y.closed.happened() && x.closed.before(y.closed) {
@@ -39,7 +40,7 @@ func (x *execution) mayHaveLeftHistory() bool {
 }
 
 // endIn returns the end of a job that counted in the chain of root just before a point, or nil.
-func (j *job) endIn(root orrery.ExecutionID, p point) (last *execution) {
+func (j *jobFacts) endIn(root execution.ID, p point) (last *executionFacts) {
 	for _, x := range j.withFormerEnds() {
 		if x.root == root && x.closed.before(p) && x.countsInChain() && (last == nil || last.closed.before(x.closed)) {
 			last = x
@@ -49,8 +50,8 @@ func (j *job) endIn(root orrery.ExecutionID, p point) (last *execution) {
 }
 
 // hasRedoUpstream reports whether the redo of a job before x has first ended in its chain since a point.
-func (r *reader) hasRedoUpstream(x *execution, since point) bool {
-	chain := []*execution{x}
+func (r *reader) hasRedoUpstream(x *executionFacts, since point) bool {
+	chain := []*executionFacts{x}
 	for i := 0; i < len(chain); i++ {
 		for y := chain[i]; y != nil; y = y.repairs {
 			first := cmp.Or(cmp.Or(y.formerEnds...), y)
@@ -59,7 +60,7 @@ func (r *reader) hasRedoUpstream(x *execution, since point) bool {
 			}
 		}
 		if chain[i].version != nil {
-			isKnown := func(p *execution) bool { return slices.Contains(chain, p) }
+			isKnown := func(p *executionFacts) bool { return slices.Contains(chain, p) }
 			chain = append(chain, slices.DeleteFunc(r.latestParents(chain[i]), isKnown)...)
 		}
 	}
@@ -67,11 +68,11 @@ func (r *reader) hasRedoUpstream(x *execution, since point) bool {
 }
 
 // isOutdated reports whether x has succeeded after the failure of a parent that now has items or results for it.
-func (r *reader) isOutdated(x *execution) bool {
+func (r *reader) isOutdated(x *executionFacts) bool {
 	v := x.job.current()
-	isAlways := func(n orrery.Need) bool { return n.On == orrery.NeedAlways }
-	if v == nil || x.version == nil || x.outcome != orrery.OutcomeSucceeded || x.marked != nil || x.dealtWith ||
-		x.original().cause != orrery.CauseChain || !slices.ContainsFunc(v.def.Needs, isAlways) {
+	isAlways := func(n job.Need) bool { return n.On == job.NeedAlways }
+	if v == nil || x.version == nil || x.outcome != execution.OutcomeSucceeded || x.marked != nil || x.dealtWith ||
+		x.original().cause != execution.CauseChain || !slices.ContainsFunc(v.def.Needs, isAlways) {
 		return false
 	}
 	started := x.closed
@@ -80,13 +81,13 @@ func (r *reader) isOutdated(x *execution) bool {
 			started = a.assigned
 		}
 	}
-	return slices.ContainsFunc(r.latestParents(x), func(now *execution) bool {
+	return slices.ContainsFunc(r.latestParents(x), func(now *executionFacts) bool {
 		seen := cmp.Or(now.job.endIn(x.root, started), now)
-		if seen.outcome == orrery.OutcomeSucceeded || now.outcome != orrery.OutcomeSucceeded {
+		if seen.outcome == execution.OutcomeSucceeded || now.outcome != execution.OutcomeSucceeded {
 			return false
 		}
 		has := func(path string) bool {
-			parent, _ := resultAmong([]*execution{now}, path)
+			parent, _ := resultAmong([]*executionFacts{now}, path)
 			return parent != nil
 		}
 		isHanded := func(name string) bool { return has(cmp.Or(v.def.Params[name].From, name)) }

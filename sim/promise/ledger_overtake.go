@@ -4,7 +4,7 @@ import "slices"
 
 // isOvertakenBy reports whether a new version rightly begins in time that was decided early: by a ping, or before the
 // time stepped back.
-func (j *job) isOvertakenBy(v *version) bool {
+func (j *jobFacts) isOvertakenBy(v *version) bool {
 	if v.next <= v.stamp {
 		return false
 	}

@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -34,11 +36,11 @@ func (w work) isOwn() bool { return w.subject != "" || w.chain != 0 || w.ownDate
 
 // task identifies a piece of work among those of a job.
 type task struct {
-	day     orrery.Date
+	day     schedule.Date
 	subject string // the booking or the given values of its root; "": that has none of its own
 
-	dueOfRoot int64              // if each due time of the date counts; else 0
-	chain     orrery.ExecutionID // its root, if it or an execution before it has got results or items; else 0
+	dueOfRoot int64        // if each due time of the date counts; else 0
+	chain     execution.ID // its root, if it or an execution before it has got results or items; else 0
 }
 
 // covers reports whether a success of p does other too. A task without a due time or a chain is for any.
@@ -55,7 +57,7 @@ func (p task) String() string {
 }
 
 // sameWork reports whether a success of one of two executions of a job makes the other needless.
-func (x *execution) sameWork(y *execution) bool { return x.task == y.task }
+func (x *executionFacts) sameWork(y *executionFacts) bool { return x.task == y.task }
 
 // handedWork returns the work that the parents hand to the job that an event adds to the outbox. A join is owed if any
 // parent is. The end that has just decided the join stands in for parents that the state has forgotten.
@@ -64,7 +66,7 @@ func (r *reader) handedWork(added *orrerypb.Event) (w work) {
 	if v == nil || len(v.def.Needs) < 2 || r.raised < fineWorkFrom {
 		return r.ended
 	}
-	for _, parent := range r.latestEnds(v.def.Needs, orrery.ExecutionID(added.GetRoot())) {
+	for _, parent := range r.latestEnds(v.def.Needs, execution.ID(added.GetRoot())) {
 		from := parent.work
 		if parent.mayHaveLeftHistory() {
 			from = r.ended
@@ -77,9 +79,9 @@ func (r *reader) handedWork(added *orrerypb.Event) (w work) {
 }
 
 // workOf returns what an execution is for. birth is its first event, or that of its creation.
-func (r *reader) workOf(x *execution, birth *orrerypb.Event) (w work) {
+func (r *reader) workOf(x *executionFacts, birth *orrerypb.Event) (w work) {
 	origin := x.repairs
-	if x.cause == orrery.CauseChain {
+	if x.cause == execution.CauseChain {
 		origin = r.byID[x.root]
 	}
 	switch {
@@ -88,10 +90,10 @@ func (r *reader) workOf(x *execution, birth *orrerypb.Event) (w work) {
 		w.owed = w.owed || x.owed // an edit may have made the run before it owed
 		w.firm = w.firm || x.firm
 		w.chain = cmp.Or(w.chain, x.chain)
-	case x.cause == orrery.CauseChain, x.cause == orrery.CauseRepair, x.version == nil:
+	case x.cause == execution.CauseChain, x.cause == execution.CauseRepair, x.version == nil:
 		w.unknown = true
 	case r.raised < owedFrom:
-	case x.cause == orrery.CauseBooking:
+	case x.cause == execution.CauseBooking:
 		w.subject = " the booking " + birth.GetName()
 	default:
 		w.subject = x.ownValues(x.version)
@@ -113,7 +115,7 @@ func (r *reader) workOf(x *execution, birth *orrerypb.Event) (w work) {
 }
 
 // ownValues describes the given values of an execution that are not the defaults of a version, and its chosen items.
-func (x *execution) ownValues(v *version) (text string) {
+func (x *executionFacts) ownValues(v *version) (text string) {
 	for _, name := range slices.Sorted(maps.Keys(x.given)) {
 		param, declared := v.def.Params[name]
 		ofOtherJob := !declared && x.ofBackfill()
@@ -128,8 +130,8 @@ func (x *execution) ownValues(v *version) (text string) {
 }
 
 // isForAnotherDay reports whether a person has run a job for a date other than today's.
-func (r *reader) isForAnotherDay(x *execution) bool {
-	if x.cause != orrery.CauseManual || x.date == 0 {
+func (r *reader) isForAnotherDay(x *executionFacts) bool {
+	if x.cause != execution.CauseManual || x.date == 0 {
 		return false
 	}
 	o, err := r.timetableOf(x.job.revision(x.version))
@@ -137,7 +139,7 @@ func (r *reader) isForAnotherDay(x *execution) bool {
 }
 
 // isDated reports whether each date of a job counts: it, or a job after it, has for_date, finish_by or a waiter.
-func (r *reader) isDated(j *job) bool {
+func (r *reader) isDated(j *jobFacts) bool {
 	if r.dated == nil {
 		r.dated = r.jobsUpTo(datedBy)
 		r.dateRead = r.jobsUpTo(dateReadBy)
@@ -147,34 +149,34 @@ func (r *reader) isDated(j *job) bool {
 
 // owesReadDate reports whether a job owes a date only because it, or a job after it, reads its date. One success is
 // enough for that.
-func (r *reader) owesReadDate(j *job, date orrery.Date) bool {
-	done := max(j.backlog.done, orrery.Date(j.initial.GetDoneDate()))
+func (r *reader) owesReadDate(j *jobFacts, date schedule.Date) bool {
+	done := max(j.backlog.done, schedule.Date(j.initial.GetDoneDate()))
 	return r.raised >= fineWorkFrom && date != 0 && date != done &&
 		j.current() != nil && !r.isDated(j) && r.dateRead[j.current().def.Name]
 }
 
 // datedBy returns the jobs whose dates count because of a definition.
-func datedBy(def orrery.Job) []orrery.Need {
+func datedBy(def job.Job) []job.Need {
 	if def.ForDate != 0 || def.FinishBy != "" {
-		return append([]orrery.Need{{Job: def.Name}}, def.WaitFor...)
+		return append([]job.Need{{Job: def.Name}}, def.WaitFor...)
 	}
 	return def.WaitFor
 }
 
 // dateReadBy returns the job of a definition whose options name the date, or else nothing.
-func dateReadBy(def orrery.Job) []orrery.Need {
+func dateReadBy(def job.Job) []job.Need {
 	options := fmt.Sprint(def.ExecutorConfig)
 	if strings.Contains(options, "ORRERY_DATE") || strings.Contains(options, `param "date"`) {
-		return []orrery.Need{{Job: def.Name}}
+		return []job.Need{{Job: def.Name}}
 	}
 	return nil
 }
 
 // jobsUpTo calls selects on the current definition of each job. It returns the names of the selected jobs and of all
 // jobs that those need, directly or not. For example, if load is selected and needs export, it returns both.
-func (r *reader) jobsUpTo(selects func(orrery.Job) []orrery.Need) map[string]bool {
-	needs := map[string][]orrery.Need{}
-	var found []orrery.Need
+func (r *reader) jobsUpTo(selects func(job.Job) []job.Need) map[string]bool {
+	needs := map[string][]job.Need{}
+	var found []job.Need
 	for _, j := range r.jobs {
 		if v := j.current(); v != nil {
 			needs[v.def.Name] = v.def.Needs
@@ -192,11 +194,11 @@ func (r *reader) jobsUpTo(selects func(orrery.Job) []orrery.Need) map[string]boo
 }
 
 // inPipeline reports whether a job takes the items of another, or hands on its own.
-func (r *reader) inPipeline(j *job) bool {
+func (r *reader) inPipeline(j *jobFacts) bool {
 	if r.piped != nil {
 		return r.piped[j]
 	}
-	r.piped = map[*job]bool{}
+	r.piped = map[*jobFacts]bool{}
 	for _, next := range r.jobs {
 		if v := next.current(); v != nil && followsItems(v.def, v.def.Each.From) {
 			if first := r.ledger.named(v.def.Each.From, r.point); first != nil && first.def.FansOut() {

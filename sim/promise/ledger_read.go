@@ -5,7 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -16,7 +19,7 @@ import (
 type reader struct {
 	*ledger
 	point
-	config   orrery.ClusterConfig // current
+	config   job.ClusterConfig // current
 	paused   bool
 	raised   uint64 // version of Apply; 0: the first
 	upgraded bool   // the state has had a version before 7
@@ -25,18 +28,18 @@ type reader struct {
 	alive    int    // jobs, so far
 	latest   int64  // of all stamps since the cluster's time was set
 
-	dated    map[string]bool   // see isDated; nil: a job has changed since
-	dateRead map[string]bool   // see owesReadDate; it is renewed with dated
-	piped    map[*job]bool     // see inPipeline; likewise
-	ended    work              // of the execution that ended last
-	after    map[chainKey]work // for each decision, that of the ends that it followed
+	dated    map[string]bool    // see isDated; nil: a job has changed since
+	dateRead map[string]bool    // see owesReadDate; it is renewed with dated
+	piped    map[*jobFacts]bool // see inPipeline; likewise
+	ended    work               // of the execution that ended last
+	after    map[chainKey]work  // for each decision, that of the ends that it followed
 
-	openIn   map[orrery.ExecutionID]int // by root: open executions, and decisions in the outbox
-	repaired []orrery.ExecutionID       // the roots of the open chains in which an end was replaced
+	openIn   map[execution.ID]int // by root: open executions, and decisions in the outbox
+	repaired []execution.ID       // the roots of the open chains in which an end was replaced
 
 	members []Member
 
-	deletedPause orrery.Pause // the latest
+	deletedPause pause.Pause // the latest
 
 	// Of the current commit.
 	commit    *Commit
@@ -45,11 +48,11 @@ type reader struct {
 	named     []namedWrite
 	stops     []bool // for each cancellation of a backfill, whether it includes what runs
 	books     []*orrerypb.BookRequest
-	requested map[orrery.ExecutionID]*orrerypb.Command // by the execution in its answer
-	boots     map[uint64][]string                      // by job: the members whose boots start it, in order
+	requested map[execution.ID]*orrerypb.Command // by the execution in its answer
+	boots     map[uint64][]string                // by job: the members whose boots start it, in order
 	finishes  []*orrerypb.FinishItem
-	wrote     map[uint64]*Logged  // entries by index
-	deletes   map[orrery.UID]bool // requested by clients
+	wrote     map[uint64]*Logged // entries by index
+	deletes   map[job.UID]bool   // requested by clients
 }
 
 // version3 of Apply has these changes: a job is deleted only on request or when it is ephemeral
@@ -106,9 +109,9 @@ func (r *reader) commands(c *Commit) {
 		case *orrerypb.Command_Trigger, *orrerypb.Command_Repair:
 			if effective(c, i) {
 				if r.requested == nil {
-					r.requested = map[orrery.ExecutionID]*orrerypb.Command{}
+					r.requested = map[execution.ID]*orrerypb.Command{}
 				}
-				r.requested[orrery.ExecutionID(c.Answers[i].GetExecution())] = command
+				r.requested[execution.ID(c.Answers[i].GetExecution())] = command
 				r.noteBoot(command.GetTrigger().GetBoot())
 			}
 		case *orrerypb.Command_SetClock:
@@ -132,7 +135,7 @@ func (r *reader) commands(c *Commit) {
 				})
 			}
 		case *orrerypb.Command_RerunEarly:
-			if j := r.byUID[orrery.UID(body.RerunEarly.GetBase().GetUid())]; j != nil && effective(c, i) {
+			if j := r.byUID[job.UID(body.RerunEarly.GetBase().GetUid())]; j != nil && effective(c, i) {
 				j.rerun = r.point
 				r.rerunEarly(j, command.GetAtNs())
 			}
@@ -144,14 +147,14 @@ func (r *reader) commands(c *Commit) {
 					r.puts = map[jobVersion]*orrerypb.Job{}
 				}
 				answer := c.Answers[i]
-				r.puts[jobVersion{orrery.UID(answer.GetUid()), answer.GetVersion()}] = body.PutJob.GetJob()
+				r.puts[jobVersion{job.UID(answer.GetUid()), answer.GetVersion()}] = body.PutJob.GetJob()
 			}
 		case *orrerypb.Command_DeleteJob:
 			if effective(c, i) {
 				if r.deletes == nil {
-					r.deletes = map[orrery.UID]bool{}
+					r.deletes = map[job.UID]bool{}
 				}
-				r.deletes[orrery.UID(c.Answers[i].GetUid())] = true
+				r.deletes[job.UID(c.Answers[i].GetUid())] = true
 			}
 		case *orrerypb.Command_WriteJobs:
 			if effective(c, i) {
@@ -171,20 +174,20 @@ func (r *reader) list(c *Commit, list *orrerypb.WriteJobs) {
 		r.puts = map[jobVersion]*orrerypb.Job{}
 	}
 	if r.deletes == nil {
-		r.deletes = map[orrery.UID]bool{}
+		r.deletes = map[job.UID]bool{}
 	}
 	for _, e := range c.Events {
 		switch e.GetKind() {
 		case store.EventJobPut:
 			for _, put := range list.GetPuts() {
 				if put.GetJob().GetName() == e.GetJob() {
-					r.puts[jobVersion{orrery.UID(e.GetUid()), e.GetVersion()}] = put.GetJob()
+					r.puts[jobVersion{job.UID(e.GetUid()), e.GetVersion()}] = put.GetJob()
 				}
 			}
 		case store.EventJobDeleted:
 			for _, d := range list.GetDeletes() {
 				if d.GetName() == e.GetJob() {
-					r.deletes[orrery.UID(e.GetUid())] = true
+					r.deletes[job.UID(e.GetUid())] = true
 				}
 			}
 		}
@@ -216,9 +219,9 @@ func (r *reader) event(e *orrerypb.Event) {
 		r.decided(r.job(e), element{
 			due:     e.GetDueNs(),
 			to:      e.GetSkippedToNs(),
-			reason:  orrery.Reason(e.GetReason()),
+			reason:  execution.Reason(e.GetReason()),
 			passed:  true,
-			catchUp: orrery.CauseKind(e.GetCause()) == orrery.CauseCatchUp,
+			catchUp: execution.CauseKind(e.GetCause()) == execution.CauseCatchUp,
 		})
 	case store.EventDueMoved, store.EventDueAgain:
 		r.moved(r.job(e), e)
@@ -252,15 +255,15 @@ func (r *reader) event(e *orrerypb.Event) {
 	case store.EventLeftLine:
 		x := r.execution(e)
 		x.steppedBack = x.backfill != nil
-		if e.GetReason() == string(orrery.ReasonOverlap) {
-			x.formerTurns = append(x.formerTurns, pause{from: x.permitted, to: r.point})
+		if e.GetReason() == string(execution.ReasonOverlap) {
+			x.formerTurns = append(x.formerTurns, pauseSpan{from: x.permitted, to: r.point})
 			x.permitted = point{}
 		}
 	case store.EventReleased:
 		r.released(r.execution(e))
 	case store.EventHeld:
 		if x := r.execution(e); !x.heldAt(r.point) {
-			x.holds = append(x.holds, pause{from: r.point})
+			x.holds = append(x.holds, pauseSpan{from: r.point})
 			x.permitted = point{}
 		}
 	case store.EventHoldEnded:
@@ -282,8 +285,8 @@ func (r *reader) event(e *orrerypb.Event) {
 	case store.EventBackfillCancelled:
 		r.cancelled(r.backfill(e.GetBackfill()))
 	case store.EventLate:
-		r.job(e).backlog.late = orrery.Date(e.GetDate())
-		r.trouble(r.job(e), orrery.NewsLate)
+		r.job(e).backlog.late = schedule.Date(e.GetDate())
+		r.trouble(r.job(e), job.NewsLate)
 	case store.EventExecutionReady:
 		x := r.execution(e)
 		r.permit(x)
@@ -303,15 +306,15 @@ func (r *reader) event(e *orrerypb.Event) {
 		if x.formerEnds == nil {
 			x.job.slow++
 		}
-		r.trouble(x.job, orrery.NewsSlow)
-		r.requireNews(x, store.NotificationSlow, orrery.Occasion{News: orrery.NewsSlow})
+		r.trouble(x.job, job.NewsSlow)
+		r.requireNews(x, store.NotificationSlow, job.Occasion{News: job.NewsSlow})
 	case store.EventHistoryCleared:
 		r.job(e).cleared = r.point
 		r.job(e).backlog.undone = nil
 		r.job(e).backlog.count(r.commit.Index)
 	case store.EventAcknowledged:
 		if e.GetReason() == reasonDismissed {
-			r.job(e).backlog.dismiss(orrery.ExecutionID(e.GetExecution()), orrery.Date(e.GetDate()))
+			r.job(e).backlog.dismiss(execution.ID(e.GetExecution()), schedule.Date(e.GetDate()))
 			r.job(e).backlog.count(r.commit.Index)
 		}
 	case notificationStuck: // the event has the name of its notification
@@ -327,13 +330,13 @@ func (r *reader) event(e *orrerypb.Event) {
 	case store.EventAttemptResumed:
 		r.resumed(e)
 	case store.EventOutboxAdded:
-		r.openIn[orrery.ExecutionID(e.GetRoot())]++
-		r.after[chainKey{orrery.ExecutionID(e.GetParent()), orrery.UID(e.GetUid())}] = r.handedWork(e)
+		r.openIn[execution.ID(e.GetRoot())]++
+		r.after[chainKey{execution.ID(e.GetParent()), job.UID(e.GetUid())}] = r.handedWork(e)
 	case store.EventOutboxSettled:
 		x := r.execution(e)
-		x.cause = orrery.CauseChain
+		x.cause = execution.CauseChain
 		r.openIn[x.root]--
-		key := chainKey{orrery.ExecutionID(e.GetParent()), x.job.uid}
+		key := chainKey{execution.ID(e.GetParent()), x.job.uid}
 		x.owed = r.after[key].owed
 		x.firm = r.after[key].firm
 		x.chain = r.after[key].chain
@@ -348,7 +351,7 @@ func (r *reader) event(e *orrerypb.Event) {
 		r.upgraded = r.upgraded || e.GetVersion() < version7
 	case store.EventPaused:
 		r.paused = true
-		r.pauses = append(r.pauses, pause{from: r.point})
+		r.pauses = append(r.pauses, pauseSpan{from: r.point})
 	case store.EventUnpaused:
 		r.paused = false
 		if n := len(r.pauses); n > 0 {
@@ -401,7 +404,7 @@ func (r *reader) continued(v *version) *version {
 
 // moved enters the move of a head to a time that was decided, or that is before the job's last write. Either happened
 // by a clock that was ahead.
-func (r *reader) moved(j *job, e *orrerypb.Event) {
+func (r *reader) moved(j *jobFacts, e *orrerypb.Event) {
 	next, until := e.GetNextNs(), j.updated
 	if n := len(j.decisions); n > 0 {
 		until = max(until, j.decisions[n-1].last())
@@ -421,16 +424,16 @@ func (r *reader) moved(j *job, e *orrerypb.Event) {
 }
 
 // job returns the job of an event.
-func (r *reader) job(e *orrerypb.Event) *job {
-	uid := orrery.UID(e.GetUid())
+func (r *reader) job(e *orrerypb.Event) *jobFacts {
+	uid := job.UID(e.GetUid())
 	j := r.byUID[uid]
 	if j == nil {
-		j = &job{
+		j = &jobFacts{
 			uid:     uid,
 			name:    e.GetJob(),
 			created: e.GetAtNs(),
 			keys:    map[string]*booking{},
-			fired:   map[int64][]*execution{},
+			fired:   map[int64][]*executionFacts{},
 		}
 		r.byUID[uid] = j
 		r.jobs = append(r.jobs, j)
@@ -452,7 +455,7 @@ func (r *reader) deleted(e *orrerypb.Event) {
 		r.unasked = append(r.unasked, j)
 	}
 	j.deleted = r.point
-	if e.GetReason() == string(orrery.ReasonOver) {
+	if e.GetReason() == string(execution.ReasonOver) {
 		j.deleted.stamp = 0 // a due time at the same moment is not required
 	}
 	r.facts = append(r.facts, fact{point: r.point, deleted: j})
@@ -460,7 +463,7 @@ func (r *reader) deleted(e *orrerypb.Event) {
 
 // over treats a job as disabled and without required due times, from now on or from the write
 // that left it that way.
-func (r *reader) over(j *job) {
+func (r *reader) over(j *jobFacts) {
 	v := j.current()
 	if v == nil {
 		return
@@ -481,7 +484,7 @@ func (r *reader) over(j *job) {
 }
 
 // revive records a decision for a job that was over.
-func (r *reader) revive(j *job) {
+func (r *reader) revive(j *jobFacts) {
 	if j.over.happened() {
 		r.revived = append(r.revived, revival{r.point, j, j.over})
 	}
@@ -489,21 +492,21 @@ func (r *reader) revive(j *job) {
 
 // inForce returns the current version with its effective overlap policy: since version 3,
 // ephemeral jobs run alone.
-func (r *reader) inForce(j *job) *version {
+func (r *reader) inForce(j *jobFacts) *version {
 	v := j.current()
-	if v == nil || r.raised < version3 || !v.def.Ephemeral || v.def.Overlap != orrery.OverlapAllow {
+	if v == nil || r.raised < version3 || !v.def.Ephemeral || v.def.Overlap != job.OverlapAllow {
 		return v
 	}
 	alone := *v
-	alone.def.Overlap = orrery.OverlapSkip
+	alone.def.Overlap = job.OverlapSkip
 	return &alone
 }
 
 // fulfilled reports whether a success completes the job: it is ephemeral, and the execution ran
 // its current definition.
-func (r *reader) fulfilled(x *execution) bool {
+func (r *reader) fulfilled(x *executionFacts) bool {
 	v := x.job.current()
-	if r.raised < version3 || x.outcome != orrery.OutcomeSucceeded ||
+	if r.raised < version3 || x.outcome != execution.OutcomeSucceeded ||
 		v == nil || !v.def.Ephemeral || x.version == nil || x.partial() {
 		return false
 	}
@@ -537,7 +540,7 @@ func (r *reader) written(e *orrerypb.Event) {
 		v.def = withCompat(wire.ToJob(r.puts[jobVersion{j.uid, v.number}]), r.config)
 		v.namesRules = v.def.Rules != 0
 		if !v.namesRules && r.raised != 0 {
-			v.def.Rules = min(max(orrery.Rules(r.raised), firstRules), latestRules)
+			v.def.Rules = min(max(schedule.Rules(r.raised), firstRules), latestRules)
 		}
 	} else if former := j.current(); former != nil {
 		v.def = former.def
@@ -551,14 +554,14 @@ func (r *reader) written(e *orrerypb.Event) {
 }
 
 // execution returns the execution of an event, and creates it if it is new.
-func (r *reader) execution(e *orrerypb.Event) *execution {
-	id := orrery.ExecutionID(e.GetExecution())
+func (r *reader) execution(e *orrerypb.Event) *executionFacts {
+	id := execution.ID(e.GetExecution())
 	if id <= r.former {
-		return &execution{id: id, job: r.job(e), created: r.point}
+		return &executionFacts{id: id, job: r.job(e), created: r.point}
 	}
 	x := r.byID[id]
 	if x == nil {
-		x = &execution{id: id, job: r.job(e), root: orrery.ExecutionID(e.GetRoot()), created: r.point}
+		x = &executionFacts{id: id, job: r.job(e), root: execution.ID(e.GetRoot()), created: r.point}
 		x.version = x.job.version(e.GetVersion())
 		x.fired = x.version
 		x.job.open++
@@ -573,9 +576,9 @@ func (r *reader) execution(e *orrerypb.Event) *execution {
 
 func (r *reader) created(e *orrerypb.Event) {
 	x := r.execution(e)
-	x.cause = orrery.CauseKind(e.GetCause())
+	x.cause = execution.CauseKind(e.GetCause())
 	x.due = e.GetDueNs()
-	x.date = orrery.Date(e.GetDate())
+	x.date = schedule.Date(e.GetDate())
 	if e.GetBackfill() != 0 {
 		x.backfill = r.backfill(e.GetBackfill())
 		x.backfill.executions = append(x.backfill.executions, x)
@@ -583,22 +586,22 @@ func (r *reader) created(e *orrerypb.Event) {
 	command := r.requested[x.id]
 	x.author = command.GetAuthor().GetWho()
 	switch x.cause {
-	case orrery.CauseManual:
+	case execution.CauseManual:
 		x.given = command.GetTrigger().GetManual().GetValues().GetPlain()
 		x.named = command.GetTrigger().GetManual().GetItems()
-	case orrery.CauseBoot:
+	case execution.CauseBoot:
 		x.booted = r.nextBoot(e.GetUid())
-	case orrery.CauseBackfill:
+	case execution.CauseBackfill:
 		if x.backfill != nil {
 			x.given = x.backfill.request.GetValues().GetPlain()
 		}
-	case orrery.CauseBooking:
+	case execution.CauseBooking:
 		x.booking = x.job.keys[e.GetName()]
 		if x.booking != nil {
 			x.given, x.booking.runs = x.source().GetValues().GetPlain(), append(x.booking.runs, x)
 		}
-	case orrery.CauseRepair:
-		x.repairs = r.byID[orrery.ExecutionID(e.GetRepairs())]
+	case execution.CauseRepair:
+		x.repairs = r.byID[execution.ID(e.GetRepairs())]
 		x.given = command.GetRepair().GetValues().GetPlain()
 		x.named = command.GetRepair().GetItems()
 		x.followsUp = r.commit.FollowsUp(e)
@@ -607,9 +610,9 @@ func (r *reader) created(e *orrerypb.Event) {
 		}
 		x.redoes = command.GetRepair().GetRedo()
 		if old := x.repairs; old != nil {
-			x.completes = !x.redoes && (old.completes || old.outcome == orrery.OutcomeSucceeded)
+			x.completes = !x.redoes && (old.completes || old.outcome == execution.OutcomeSucceeded)
 			x.redoes = x.redoes || (old.redoes && old.keepsFormerEnd())
-			old.dealtWith = old.dealtWith || old.outcome == orrery.OutcomeSucceeded
+			old.dealtWith = old.dealtWith || old.outcome == execution.OutcomeSucceeded
 		}
 		r.takeLacking(x)
 		if command.GetRepair().GetDone() {
@@ -619,15 +622,15 @@ func (r *reader) created(e *orrerypb.Event) {
 		if !r.predatesHistory(x) {
 			r.facts = append(r.facts, fact{point: r.point, repair: x})
 		}
-	case orrery.CauseScheduled, orrery.CauseCatchUp:
+	case execution.CauseScheduled, execution.CauseCatchUp:
 		x.job.fired[x.due] = append(x.job.fired[x.due], x)
-		r.decided(x.job, element{due: x.due, catchUp: x.cause == orrery.CauseCatchUp, execution: x})
+		r.decided(x.job, element{due: x.due, catchUp: x.cause == execution.CauseCatchUp, execution: x})
 	}
 	x.work = r.workOf(x, e)
 }
 
 // decided adds an element to the job's current decision.
-func (r *reader) decided(j *job, e element) {
+func (r *reader) decided(j *jobFacts, e element) {
 	if len(j.decisions) == 0 {
 		j.decisions = append(j.decisions, &decision{point: r.point, due: e.due, config: r.config, paused: r.paused})
 	}
@@ -651,16 +654,16 @@ func (r *reader) waits(e *orrerypb.Event) {
 		x.waiting = r.point
 		return
 	}
-	x.laterWaits = append(x.laterWaits, pause{from: r.point})
+	x.laterWaits = append(x.laterWaits, pauseSpan{from: r.point})
 	if x.permitted.happened() {
-		x.formerTurns = append(x.formerTurns, pause{from: x.permitted, to: r.point})
+		x.formerTurns = append(x.formerTurns, pauseSpan{from: x.permitted, to: r.point})
 	}
 	x.permitted = point{}
 }
 
 // released ends a wait for other jobs or for a turn. A run of a backfill that has stepped back is permitted again. Any
 // other run begins to wait for the members that it is pinned to.
-func (r *reader) released(x *execution) {
+func (r *reader) released(x *executionFacts) {
 	if n := len(x.laterWaits); n > 0 && !x.laterWaits[n-1].to.happened() {
 		x.laterWaits[n-1].to = r.point
 		return
@@ -678,7 +681,7 @@ func (r *reader) released(x *execution) {
 	r.permit(x)
 }
 
-func (r *reader) permit(x *execution) {
+func (r *reader) permit(x *executionFacts) {
 	if !x.permitted.happened() {
 		x.permitted, x.policy = r.point, r.inForce(x.job)
 	}
@@ -686,7 +689,7 @@ func (r *reader) permit(x *execution) {
 
 func (r *reader) closed(e *orrerypb.Event) {
 	if e.GetSkippedToNs() != 0 {
-		r.decided(r.job(e), element{due: e.GetDueNs(), to: e.GetSkippedToNs(), reason: orrery.Reason(e.GetReason())})
+		r.decided(r.job(e), element{due: e.GetDueNs(), to: e.GetSkippedToNs(), reason: execution.Reason(e.GetReason())})
 		r.trackGap(r.job(e), e)
 		return
 	}
@@ -699,23 +702,23 @@ func (r *reader) closed(e *orrerypb.Event) {
 	x.job.open--
 	r.open--
 	r.openIn[x.root]--
-	x.closed, x.reason = r.point, orrery.Reason(e.GetReason())
+	x.closed, x.reason = r.point, execution.Reason(e.GetReason())
 	x.handsOnItems = x.fansOut() && r.raised >= itemsGoOnFrom
 	x.sparesSkips = r.raised >= version7
-	x.outcome = orrery.Outcome(e.GetOutcome())
+	x.outcome = execution.Outcome(e.GetOutcome())
 	if e.GetKind() == store.EventSkipped {
-		x.outcome = orrery.OutcomeSkipped
+		x.outcome = execution.OutcomeSkipped
 		x.skippedBy = r.inForce(x.job)
 		x.others = x.job.open
 	}
-	x.dropped = r.raised >= version7 && x.outcome == orrery.OutcomeCancelled &&
+	x.dropped = r.raised >= version7 && x.outcome == execution.OutcomeCancelled &&
 		len(x.attempts) == 0 && x.ofBackfill() && x.backfill.cancelled.happened()
 	if r.fulfilled(x) {
 		x.job.over = r.point
 	}
 	x.newer = x.newerOutcome()
-	isDropped := x.outcome == orrery.OutcomeSkipped || x.outcome == orrery.OutcomeCancelled
-	if isDropped && x.cause != orrery.CauseChain && x.repairs == nil && !x.missed.happened() && !x.ownDate {
+	isDropped := x.outcome == execution.OutcomeSkipped || x.outcome == execution.OutcomeCancelled
+	if isDropped && x.cause != execution.CauseChain && x.repairs == nil && !x.missed.happened() && !x.ownDate {
 		x.dueOfRoot = 0 // any other due time makes up for it
 	}
 	x.taker = r.takerOf(x)
@@ -756,15 +759,15 @@ func (r *reader) attempted(e *orrerypb.Event) {
 			x.chosen = nil // its members are chosen again
 		}
 	case e.GetKind() == store.EventAttemptLost:
-		a.lostFor = orrery.Reason(e.GetReason())
+		a.lostFor = execution.Reason(e.GetReason())
 		a.lost = r.point
 		a.firstLost = cmp.Or(a.firstLost, r.point)
-		a.outcome = orrery.OutcomeLost
+		a.outcome = execution.OutcomeLost
 	case !a.ended.happened():
 		a.result = r.result(e.GetAttempt())
 		a.ended = r.point
 		if !e.GetLate() {
-			a.outcome = orrery.Outcome(e.GetOutcome())
+			a.outcome = execution.Outcome(e.GetOutcome())
 		}
 	}
 }

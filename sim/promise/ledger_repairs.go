@@ -5,25 +5,26 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // original returns the execution that x repairs, directly or not, or else x.
-func (x *execution) original() *execution {
+func (x *executionFacts) original() *executionFacts {
 	for x.repairs != nil {
 		x = x.repairs
 	}
 	return x
 }
 
-func (x *execution) onSeveral() bool {
+func (x *executionFacts) onSeveral() bool {
 	lostItems := x.continues() != nil && x.continues().hasItems() && x.marked == nil
 	return x.hasItems() || len(x.chosen) > 1 || (x.repairs != nil && !x.redoes && !lostItems && x.repairs.onSeveral()) ||
-		x.version.def.Placement(orrery.ClusterConfig{}).Count() != 1
+		x.version.def.Placement(job.ClusterConfig{}).Count() != 1
 }
 
 // continues returns the latest execution with slots among those that x repairs, or nil. A redo begins afresh.
-func (x *execution) continues() *execution {
+func (x *executionFacts) continues() *executionFacts {
 	for ; x.repairs != nil && !x.redoes; x = x.repairs {
 		if x.repairs.assigned {
 			return x.repairs
@@ -33,13 +34,13 @@ func (x *execution) continues() *execution {
 }
 
 // markedWhole reports whether a person has marked an execution as done, and not only some of its items.
-func (x *execution) markedWhole() bool { return x.marked != nil && x.named == nil }
+func (x *executionFacts) markedWhole() bool { return x.marked != nil && x.named == nil }
 
 // lacksMembers reports whether members that were away at the start of a roll are still left out after an execution.
-func (x *execution) lacksMembers() bool { return len(x.stillAway()) > 0 }
+func (x *executionFacts) lacksMembers() bool { return len(x.stillAway()) > 0 }
 
 // stillAway returns those members, by their indexes in the roll.
-func (x *execution) stillAway() map[int]string {
+func (x *executionFacts) stillAway() map[int]string {
 	away := map[int]string{}
 	for i, member := range x.away {
 		away[len(x.chosen)+i] = member
@@ -55,15 +56,15 @@ func (x *execution) stillAway() map[int]string {
 }
 
 // standsForDate reports whether the end of an execution counts for wait_for and finish_by.
-func (x *execution) standsForDate() bool { return !x.dropped && !x.someItems && !x.completes }
+func (x *executionFacts) standsForDate() bool { return !x.dropped && !x.someItems && !x.completes }
 
 // keepsFormerEnd reports whether a repair was withdrawn, or is a redo that was dropped before it started.
-func (x *execution) keepsFormerEnd() bool {
-	isDropped := x.outcome == orrery.OutcomeSkipped || x.outcome == orrery.OutcomeCancelled
+func (x *executionFacts) keepsFormerEnd() bool {
+	isDropped := x.outcome == execution.OutcomeSkipped || x.outcome == execution.OutcomeCancelled
 	return x.gaveWay() || (x.redoes && len(x.attempts) == 0 && isDropped)
 }
 
 // countsInChain reports whether an execution has an end that the jobs after it see.
-func (x *execution) countsInChain() bool {
+func (x *executionFacts) countsInChain() bool {
 	return x.closed.happened() && !x.completes && !x.keepsFormerEnd()
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -14,7 +14,7 @@ import (
 // the earlier needs of others. Only the Name of a definition, and the jobs of a pause, are those of their time.
 
 // renamed gives a job another name. A deleted job that had it gives way.
-func (r *reader) renamed(j *job, to string) {
+func (r *reader) renamed(j *jobFacts, to string) {
 	for _, other := range r.jobs {
 		if other.name == to {
 			r.rename(other, to+" (deleted)")
@@ -23,7 +23,7 @@ func (r *reader) renamed(j *job, to string) {
 	r.rename(j, to)
 }
 
-func (r *reader) rename(j *job, to string) {
+func (r *reader) rename(j *jobFacts, to string) {
 	for _, other := range r.jobs {
 		for _, v := range other.versions {
 			if v.at >= j.versions[0].at && !j.deleted.before(v.point) {
@@ -42,7 +42,7 @@ type formerName struct {
 }
 
 // nameAt returns the name that a job had just before a point.
-func (j *job) nameAt(p point) string {
+func (j *jobFacts) nameAt(p point) string {
 	for _, former := range j.formerNames {
 		if !former.until.before(p) {
 			return former.name
@@ -61,7 +61,7 @@ func (v *version) renameParent(from, to string) {
 	if v.def.MemberOf == from {
 		v.def.MemberOf = to
 	}
-	for _, needs := range []*[]orrery.Need{&v.def.Needs, &v.def.WaitFor} {
+	for _, needs := range []*[]job.Need{&v.def.Needs, &v.def.WaitFor} {
 		if i := slices.IndexFunc(*needs, isNeedOf(from)); i >= 0 {
 			*needs = slices.Clone(*needs) // versions share them
 			(*needs)[i].Job = to
@@ -85,18 +85,18 @@ func (v *version) renameInPaths(from, to string) {
 	}
 }
 
-func isNeedOf(job string) func(orrery.Need) bool {
-	return func(n orrery.Need) bool { return n.Job == job }
+func isNeedOf(name string) func(job.Need) bool {
+	return func(n job.Need) bool { return n.Job == name }
 }
 
 // hadName reports whether a job has ever had a name.
-func (j *job) hadName(name string) bool {
+func (j *jobFacts) hadName(name string) bool {
 	return slices.ContainsFunc(j.versions, func(v *version) bool { return v.def.Name == name })
 }
 
 // rewritten enters the version that a rename or a detach has written. Its schedule continues, unless that draws from a
 // name that has changed.
-func (r *reader) rewritten(j *job, e *orrerypb.Event) {
+func (r *reader) rewritten(j *jobFacts, e *orrerypb.Event) {
 	v := r.continued(j.current())
 	v.revised = v.def.Name == e.GetJob() || !strings.Contains(v.def.Schedule, "~")
 	v.rewritten = true
@@ -118,7 +118,7 @@ func (v *version) detach(parent string) {
 	if !waits && !slices.ContainsFunc(def.Needs, isNeedOf(parent)) {
 		return
 	}
-	def.Disabled = def.Disabled || waits || def.Join != orrery.JoinAny || len(def.Needs) == 1
+	def.Disabled = def.Disabled || waits || def.Join != job.JoinAny || len(def.Needs) == 1
 	def.Needs = slices.DeleteFunc(slices.Clone(def.Needs), isNeedOf(parent))
 	def.WaitFor = slices.DeleteFunc(slices.Clone(def.WaitFor), isNeedOf(parent))
 	if def.MemberOf == parent {
@@ -127,7 +127,7 @@ func (v *version) detach(parent string) {
 }
 
 // detachedAt reports whether the entry of a point has disabled a job by a detach.
-func (j *job) detachedAt(p point) bool {
+func (j *jobFacts) detachedAt(p point) bool {
 	return slices.ContainsFunc(j.versions, func(v *version) bool { return v.rewritten && v.def.Disabled && v.at == p.at })
 }
 
@@ -155,7 +155,7 @@ func (r *reader) followRename(name string) bool {
 }
 
 // rerunEarly makes the due times after a stamp count as not fired.
-func (r *reader) rerunEarly(j *job, stamp int64) {
+func (r *reader) rerunEarly(j *jobFacts, stamp int64) {
 	for _, x := range j.executions {
 		if x.due > stamp {
 			x.undone = cmp.Or(x.undone, r.point)

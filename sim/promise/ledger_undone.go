@@ -5,7 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -15,13 +16,13 @@ import (
 // backlog is what keeps a job from recovering.
 type backlog struct {
 	undone    []*undone
-	most      int                  // of them at once
-	counts    []owedCount          // in order
-	late      orrery.Date          // that it was last reported as late for, until that has ended; 0: none
-	succeeded map[orrery.Date]bool // the latest run for a date has
-	done      orrery.Date          // the latest of a success without values of its own
-	uncertain int                  // how many owed pieces of work are no longer tracked, but may be undone
-	partial   bool                 // there may be more, from before the history
+	most      int                    // of them at once
+	counts    []owedCount            // in order
+	late      schedule.Date          // that it was last reported as late for, until that has ended; 0: none
+	succeeded map[schedule.Date]bool // the latest run for a date has
+	done      schedule.Date          // the latest of a success without values of its own
+	uncertain int                    // how many owed pieces of work are no longer tracked, but may be undone
+	partial   bool                   // there may be more, from before the history
 }
 
 // owedCount is how many owed executions have their work undone from an index of the log on.
@@ -57,7 +58,7 @@ func (b *backlog) owedAt(index uint64) int {
 // for their failures, and one for their misses. What the boots of a member leave is kept apart from all other work.
 type undone struct {
 	task
-	x      *execution // the latest for it
+	x      *executionFacts // the latest for it
 	at     time.Duration
 	owed   bool
 	missed bool // no run has failed at it
@@ -83,10 +84,10 @@ func (u *undone) shares(o *undone) bool {
 }
 
 // continuedBy reports whether an execution is the one that has left the work, or its repair.
-func (u *undone) continuedBy(x *execution) bool { return u.x == x || u.x == x.repairs }
+func (u *undone) continuedBy(x *executionFacts) bool { return u.x == x || u.x == x.repairs }
 
 // doneBy reports whether a success does the work, or makes it needless. cause is the one that it has ended with.
-func (u *undone) doneBy(x *execution, cause orrery.CauseKind) bool {
+func (u *undone) doneBy(x *executionFacts, cause execution.CauseKind) bool {
 	switch {
 	case u.continuedBy(x):
 		return true
@@ -101,20 +102,20 @@ func (u *undone) doneBy(x *execution, cause orrery.CauseKind) bool {
 	case u.owed, x.subject != "", x.ownDate:
 		return false
 	}
-	return x.day > u.day || x.day == 0 || (cause == orrery.CauseScheduled && x.id > u.x.id)
+	return x.day > u.day || x.day == 0 || (cause == execution.CauseScheduled && x.id > u.x.id)
 }
 
 // hasSucceededOn reports whether an attempt of an execution has succeeded on a member.
-func (x *execution) hasSucceededOn(member string) bool {
+func (x *executionFacts) hasSucceededOn(member string) bool {
 	return slices.ContainsFunc(x.attempts, func(a *attempt) bool {
-		return a.member == member && a.outcome == orrery.OutcomeSucceeded
+		return a.member == member && a.outcome == execution.OutcomeSucceeded
 	})
 }
 
 // corrected returns the task that the repair of a first run has by its own values, or else the task of an execution.
-func (x *execution) corrected() task {
+func (x *executionFacts) corrected() task {
 	first := x.original()
-	if first == x || first.cause == orrery.CauseChain || first.cause == orrery.CauseBooking || x.version == nil {
+	if first == x || first.cause == execution.CauseChain || first.cause == execution.CauseBooking || x.version == nil {
 		return x.task
 	}
 	last := x // that was given values
@@ -125,8 +126,8 @@ func (x *execution) corrected() task {
 }
 
 // trackWork notes what an execution that has just ended has done, or leaves undone.
-func (r *reader) trackWork(x *execution, end *orrerypb.Event) {
-	b, ran := &x.job.backlog, x.outcome != orrery.OutcomeSkipped && !x.dropped
+func (r *reader) trackWork(x *executionFacts, end *orrerypb.Event) {
+	b, ran := &x.job.backlog, x.outcome != execution.OutcomeSkipped && !x.dropped
 	left := &undone{task: x.task, x: x, at: r.at, owed: x.owed, missed: !isFailure(x.outcome), former: r.raised < owedFrom}
 	if left.former && ran {
 		b.undone = nil // only the latest run counted
@@ -146,9 +147,9 @@ func (r *reader) trackWork(x *execution, end *orrerypb.Event) {
 	case x.gaveWay():
 	case x.unknown, r.predatesHistory(x): // it may be for any work of its date
 		b.partial = true
-		b.remove(func(u *undone) bool { return !u.owed || u.day == orrery.Date(end.GetDate()) })
-	case x.outcome == orrery.OutcomeSucceeded:
-		x.settled = !left.former && b.settle(x, orrery.CauseKind(end.GetCause()))
+		b.remove(func(u *undone) bool { return !u.owed || u.day == schedule.Date(end.GetDate()) })
+	case x.outcome == execution.OutcomeSucceeded:
+		x.settled = !left.former && b.settle(x, execution.CauseKind(end.GetCause()))
 		left.leftOut = slices.ContainsFunc(x.lacking, r.isMissed)
 		if x.lacksMembers() || left.leftOut {
 			b.leave(left)
@@ -161,13 +162,13 @@ func (r *reader) trackWork(x *execution, end *orrerypb.Event) {
 	case x.formerEnds != nil: // its first end was dealt with
 	case r.raised >= fineWorkFrom && r.mayRetryOtherWork(x):
 		b.partial = true
-	case isFailure(x.outcome), x.missed.happened() && x.outcome == orrery.OutcomeSkipped, r.wasDropped(x), x.dropsDueTime():
+	case isFailure(x.outcome), x.missed.happened() && x.outcome == execution.OutcomeSkipped, r.wasDropped(x), x.dropsDueTime():
 		b.leave(left)
 	}
 	b.count(r.commit.Index)
-	x.leftDateOwed = r.raised >= fineWorkFrom && x.outcome == orrery.OutcomeSucceeded && x.subject != "" && b.owes(x.day)
-	if ran && x.standsForDate() && x.reason != orrery.ReasonOver && !x.leftDateOwed {
-		b.noteEnd(orrery.Date(end.GetDate()), x.outcome)
+	x.leftDateOwed = r.raised >= fineWorkFrom && x.outcome == execution.OutcomeSucceeded && x.subject != "" && b.owes(x.day)
+	if ran && x.standsForDate() && x.reason != execution.ReasonOver && !x.leftDateOwed {
+		b.noteEnd(schedule.Date(end.GetDate()), x.outcome)
 	}
 }
 
@@ -191,23 +192,23 @@ func (r *reader) noteBoot(boot *orrerypb.Boot) {
 }
 
 // isAskedFor reports whether a person has started the chain of an execution.
-func (r *reader) isAskedFor(x *execution) bool {
+func (r *reader) isAskedFor(x *executionFacts) bool {
 	root := cmp.Or(r.byID[x.root], x)
-	return root.cause == orrery.CauseManual || root.cause == orrery.CauseBackfill
+	return root.cause == execution.CauseManual || root.cause == execution.CauseBackfill
 }
 
 // mayRetryOtherWork reports whether a failure may be a person's attempt at work that is listed already under another task.
 // It is not if its own task is listed.
-func (r *reader) mayRetryOtherWork(x *execution) bool {
+func (r *reader) mayRetryOtherWork(x *executionFacts) bool {
 	listed := x.job.backlog.undone
-	return isFailure(x.outcome) && x.subject != "" && x.original().cause != orrery.CauseChain && r.isAskedFor(x) &&
+	return isFailure(x.outcome) && x.subject != "" && x.original().cause != execution.CauseChain && r.isAskedFor(x) &&
 		!slices.ContainsFunc(listed, func(u *undone) bool { return u.task == x.task }) &&
 		slices.ContainsFunc(listed, func(u *undone) bool { return u.mayShareValues(x) })
 }
 
 // forgetUncertain stops tracking undone work that x may have done, if the log does not show whether it has. A later
 // failure of that work is tracked again.
-func (b *backlog) forgetUncertain(x *execution, byHand bool) {
+func (b *backlog) forgetUncertain(x *executionFacts, byHand bool) {
 	b.remove(func(u *undone) bool {
 		isReplaced := isFailure(x.outcome) && x.task == u.task && x.owed == u.owed && x.formerEnds == nil &&
 			x.version != nil && x.version == u.x.version && x.version.def.Each.From == ""
@@ -221,27 +222,27 @@ func (b *backlog) forgetUncertain(x *execution, byHand bool) {
 	})
 }
 
-func (b *backlog) noteEnd(date orrery.Date, outcome orrery.Outcome) {
+func (b *backlog) noteEnd(date schedule.Date, outcome execution.Outcome) {
 	if b.succeeded == nil {
-		b.succeeded = map[orrery.Date]bool{}
+		b.succeeded = map[schedule.Date]bool{}
 	}
-	b.succeeded[date] = outcome == orrery.OutcomeSucceeded
+	b.succeeded[date] = outcome == execution.OutcomeSucceeded
 }
 
 // succeededOn reports whether the latest run of a job for a date has succeeded, and not only runs with values of
 // their own have got that far.
-func (j *job) succeededOn(date orrery.Date) bool {
-	if date > max(j.backlog.done, orrery.Date(j.initial.GetDoneDate())) {
+func (j *jobFacts) succeededOn(date schedule.Date) bool {
+	if date > max(j.backlog.done, schedule.Date(j.initial.GetDoneDate())) {
 		return false
 	}
 	if has, known := j.backlog.succeeded[date]; known {
 		return has
 	}
-	return store.EndOn(j.initial.GetEnds(), date) == orrery.OutcomeSucceeded
+	return store.EndOn(j.initial.GetEnds(), date) == execution.OutcomeSucceeded
 }
 
 // wasDropped reports whether an execution has ended early, and its work is still owed.
-func (r *reader) wasDropped(x *execution) bool {
+func (r *reader) wasDropped(x *executionFacts) bool {
 	isHalfRedone := x.redoes && !x.keepsFormerEnd()
 	isDone := x.task == task{day: x.day} && !x.ownDate && x.job.succeededOn(x.day) && !isHalfRedone
 	if !x.owed || isDone {
@@ -251,50 +252,52 @@ func (r *reader) wasDropped(x *execution) bool {
 }
 
 // isLetGo reports whether the reason for an early end says that nobody wants the work. No unknown reason does.
-func (r *reader) isLetGo(x *execution) bool {
+func (r *reader) isLetGo(x *executionFacts) bool {
 	isFormer := r.raised < fineWorkFrom
 	switch x.reason {
-	case orrery.ReasonRejected, orrery.ReasonPaused, orrery.ReasonDeleted:
+	case execution.ReasonRejected, execution.ReasonPaused, execution.ReasonDeleted:
 		return true
-	case orrery.ReasonUser:
-		withParent := x.cause == orrery.CauseChain && x.closed.stamp == x.created.stamp // no user is that quick
+	case execution.ReasonUser:
+		withParent := x.cause == execution.CauseChain && x.closed.stamp == x.created.stamp // no user is that quick
 		begun := len(x.attempts) > 0 || withParent
 		if x.ofBackfill() {
 			return isFormer || !(begun || x.backfill.owesRest || x.isCutFromChain())
 		}
 		return !begun
-	case orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced:
+	case execution.ReasonOverlap, execution.ReasonQueueFull, execution.ReasonReplaced:
 		return !x.firm && !x.missed.happened() && len(x.attempts) == 0
-	case orrery.ReasonDisabled:
+	case execution.ReasonDisabled:
 		return x.subject == "" && (!x.ownDate || isFormer) && !r.isDated(x.job)
-	case orrery.ReasonEarly, orrery.ReasonOver:
+	case execution.ReasonEarly, execution.ReasonOver:
 		return x.subject == "" || x.job.current().def.Ephemeral
 	}
 	return isFormer &&
-		!slices.Contains([]orrery.Reason{orrery.ReasonPiledUp, orrery.ReasonUnmet, orrery.ReasonUnapproved}, x.reason)
+		!slices.Contains(
+			[]execution.Reason{execution.ReasonPiledUp, execution.ReasonUnmet, execution.ReasonUnapproved}, x.reason,
+		)
 }
 
 // isCutFromChain reports whether an execution follows another job in a backfill that was cancelled.
-func (x *execution) isCutFromChain() bool {
-	return x.backfill.cancelled.happened() && x.original().cause == orrery.CauseChain
+func (x *executionFacts) isCutFromChain() bool {
+	return x.backfill.cancelled.happened() && x.original().cause == execution.CauseChain
 }
 
 // noteSilentDrop notes whether the overlap policy has just skipped an execution without reporting a miss, although no
 // other execution does its work. The run for a boot must not be skipped at all.
-func (r *reader) noteSilentDrop(x *execution) {
-	byPolicy := x.reason == orrery.ReasonOverlap || x.reason == orrery.ReasonQueueFull ||
-		(x.reason == orrery.ReasonReplaced && !x.waiting.happened() && x.laterWaits == nil && !x.yieldsToBoot())
+func (r *reader) noteSilentDrop(x *executionFacts) {
+	byPolicy := x.reason == execution.ReasonOverlap || x.reason == execution.ReasonQueueFull ||
+		(x.reason == execution.ReasonReplaced && !x.waiting.happened() && x.laterWaits == nil && !x.yieldsToBoot())
 	if r.raised < fineWorkFrom || !byPolicy || x.skippedBy == nil || x.missed.happened() || x.unknown {
 		return
 	}
-	standsIn := func(y *execution) bool {
+	standsIn := func(y *executionFacts) bool {
 		apart := time.Duration(cmp.Or(x.due, x.created.stamp) - cmp.Or(y.due, y.created.stamp)).Abs()
 		isFrequent := !x.isOwn() && !y.isOwn() && apart < 12*time.Hour
 		return y != x && !y.closed.happened() && (y.unknown || y.sameWork(x) || isFrequent)
 	}
 	switch {
-	case x.cause == orrery.CauseBoot:
-		x.silentDrop = x.reason == orrery.ReasonOverlap
+	case x.cause == execution.CauseBoot:
+		x.silentDrop = x.reason == execution.ReasonOverlap
 	case x.taker != nil: // its work stays listed until the taker has done it
 	case !x.owed, x.skippedBy.def.LatestOnly, len(r.formerOpen) > 0:
 	case !x.isOwn() && (x.job.succeededOn(x.day) || r.sharesDate(x)):
@@ -305,8 +308,8 @@ func (r *reader) noteSilentDrop(x *execution) {
 
 // trackGap notes what a span of skipped due times leaves undone: a miss if it was reported, and each of its dates if
 // those count.
-func (r *reader) trackGap(j *job, skip *orrerypb.Event) {
-	gap := &execution{id: orrery.ExecutionID(skip.GetExecution()), job: j}
+func (r *reader) trackGap(j *jobFacts, skip *orrerypb.Event) {
+	gap := &executionFacts{id: execution.ID(skip.GetExecution()), job: j}
 	if n := len(r.gaps); n > 0 && r.gaps[n-1].id == gap.id {
 		j.backlog.leave(&undone{x: gap, at: r.at, missed: true, former: r.raised < owedFrom})
 	}
@@ -334,11 +337,11 @@ func (r *reader) trackGap(j *job, skip *orrerypb.Event) {
 
 // datesOwedByEdit returns the dates that an edit leaves owed, if it has made a skip of held due times. The reference
 // decides which those must be.
-func (c *Commit) datesOwedByEdit(skip *orrerypb.Event) (dates []orrery.Date) {
+func (c *Commit) datesOwedByEdit(skip *orrerypb.Event) (dates []schedule.Date) {
 	add := func(job string, d *orrerypb.Decision) {
 		for _, date := range d.GetSkippedDates() {
 			if job == skip.GetJob() && d.GetSkippedToNs() == skip.GetSkippedToNs() {
-				dates = append(dates, orrery.Date(date))
+				dates = append(dates, schedule.Date(date))
 			}
 		}
 	}
@@ -354,7 +357,7 @@ func (c *Commit) datesOwedByEdit(skip *orrerypb.Event) (dates []orrery.Date) {
 }
 
 // datesOf returns the dates of the due times from one to another, as far as they are owed: for 62 days.
-func (o *timetable) datesOf(first, last int64) (dates []orrery.Date) {
+func (o *timetable) datesOf(first, last int64) (dates []schedule.Date) {
 	const days = 62
 	const step = int64(15 * time.Minute) // in every zone, a date begins at a multiple of it
 	latest := o.dateFor(last)
@@ -367,7 +370,7 @@ func (o *timetable) datesOf(first, last int64) (dates []orrery.Date) {
 }
 
 // owes reports whether the regular work for a date is undone.
-func (b *backlog) owes(date orrery.Date) bool {
+func (b *backlog) owes(date schedule.Date) bool {
 	return slices.ContainsFunc(b.undone, func(u *undone) bool { return u.owed && u.day == date && u.subject == "" })
 }
 
@@ -383,14 +386,14 @@ func (b *backlog) leave(u *undone) {
 		b.undone = append(b.undone, u)
 		b.most = max(b.most, len(b.undone))
 	case u.missed && !b.undone[i].missed:
-	case u.x.cause == orrery.CauseRepair && u.day < b.undone[i].day:
+	case u.x.cause == execution.CauseRepair && u.day < b.undone[i].day:
 	default:
 		b.undone[i] = u
 	}
 }
 
 // settle ends the undone work and the lateness that a success ends, and reports whether there was any.
-func (b *backlog) settle(x *execution, cause orrery.CauseKind) bool {
+func (b *backlog) settle(x *executionFacts, cause execution.CauseKind) bool {
 	if x.subject == "" {
 		b.done = max(b.done, x.day)
 	}
@@ -415,7 +418,7 @@ func (b *backlog) settle(x *execution, cause orrery.CauseKind) bool {
 const reasonDismissed = "dismissed"
 
 // dismiss lets the work of an execution and a date go, with the lateness that is about it. 0 stands for any.
-func (b *backlog) dismiss(id orrery.ExecutionID, date orrery.Date) {
+func (b *backlog) dismiss(id execution.ID, date schedule.Date) {
 	owed := b.owes(b.late)
 	b.remove(func(u *undone) bool {
 		isMeant := cmp.Or(id, u.x.id) == u.x.id && cmp.Or(date, u.day) == u.day

@@ -4,12 +4,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // RunOnAll is the record of a run with targets: all that is no roll, when it has just got its members.
 type RunOnAll struct {
-	Execution       orrery.ExecutionID
+	Execution       execution.ID
 	Members, Absent []string
 }
 
@@ -20,7 +20,7 @@ func (t *checker) checkLeftOut(run RunOnAll, lives []*workerLife, unsteady spans
 	if x == nil || x.pinned || !t.covers(x.job.name) {
 		return
 	}
-	if x.cause == orrery.CauseBoot {
+	if x.cause == execution.CauseBoot {
 		return // it is only for the member that has booted
 	}
 	first := slices.MinFunc(slices.Concat(x.attempts, x.withdrawn), func(a, b *attempt) int {

@@ -11,7 +11,8 @@ import (
 	"github.com/anishathalye/porcupine"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -127,16 +128,16 @@ func (c *clientOps) addRequest(r *Request) {
 	answer := r.Response.GetAnswer()
 	out := outcome{
 		known:   r.Answered >= 0 && r.Response != nil,
-		code:    orrery.Code(answer.GetCode()),
+		code:    check.Code(answer.GetCode()),
 		changed: answer.GetChanged(),
 	}
 	out.uid = answer.GetUid()
 	out.version = answer.GetVersion()
 	switch out.code {
 	case "":
-	case orrery.Unknown, orrery.Internal:
+	case check.Unknown, check.Internal:
 		out.known = false
-	case orrery.Unavailable:
+	case check.Unavailable:
 		if out.known && r.Tries == 1 {
 			return // it did not happen
 		}
@@ -208,7 +209,7 @@ func (c *clientOps) addJointWrites(commit *Commit) {
 		if e.GetKind() != store.EventJobPut || (batched[name] == 0 && !c.isRewrite(e)) {
 			continue
 		}
-		def := c.ledger().byUID[orrery.UID(e.GetUid())].version(e.GetVersion()).def
+		def := c.ledger().byUID[job.UID(e.GetUid())].version(e.GetVersion()).def
 		c.selfDeleting[name] = c.selfDeleting[name] || def.Ephemeral || !def.ExpiresAt.IsZero()
 		write(name, register{true, e.GetUid(), e.GetVersion(), def.Disabled, batched[name]})
 	}
@@ -296,7 +297,7 @@ func (c *clientOps) addList(op operation, out outcome, list *orrerypb.ListJobsRe
 			return v.GetRecord().GetJob().GetName() == name
 		})
 	}
-	out.code = orrery.NotFound
+	out.code = check.NotFound
 	for _, name := range c.names {
 		if !shown(name) && (whole || (len(jobs) > 0 && name < jobs[len(jobs)-1].GetRecord().GetJob().GetName())) {
 			c.add(name, op, out)
@@ -338,7 +339,7 @@ const (
 // outcome is the answer to the client.
 type outcome struct {
 	known    bool // false: it may or may not have taken effect
-	code     orrery.Code
+	code     check.Code
 	changed  bool
 	register // the job in the answer
 }
@@ -352,7 +353,7 @@ func step(state register, op operation, out outcome) (bool, register) {
 		return true, op.leaves
 	case !out.known:
 		return true, op.effect(state, 0)
-	case out.code == orrery.NotFound && op.verb != putJob:
+	case out.code == check.NotFound && op.verb != putJob:
 		return !state.exists, state
 	case out.code != "":
 		return true, state // refused because of the version or another reason

@@ -11,7 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -70,7 +70,7 @@ func done(uid, version uint64) *orrerypb.Response {
 	return &orrerypb.Response{Answer: &orrerypb.Answer{Uid: uid, Version: version, Changed: true}}
 }
 
-func coded(code orrery.Code) *orrerypb.Response {
+func coded(code check.Code) *orrerypb.Response {
 	return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(code)}}
 }
 
@@ -98,7 +98,7 @@ func TestJobsLinearizable(t *testing.T) {
 			s.ask("b", 8, 9, get(true), shows(1, 3, jobX(true, "@daily")))
 			s.ask("b", 8, 9, enable(false), &orrerypb.Response{Answer: &orrerypb.Answer{Uid: 1, Version: 3}})
 			s.ask("a", 10, 11, remove(), done(1, 3))
-			s.ask("b", 12, 13, get(true), coded(orrery.NotFound))
+			s.ask("b", 12, 13, get(true), coded(check.NotFound))
 			s.ask("b", 14, 15, put("@daily", 0), done(2, 1))
 		}), checks: 9},
 		"concurrent, in either order": {setup: written(func(s said) {
@@ -129,16 +129,16 @@ func TestJobsLinearizable(t *testing.T) {
 			s.ask("b", 2, 4, put("@weekly", 7), done(1, 2))
 		}), violation: "b got an answer at 00:00:04 about job x: put of version 7: version 2"},
 		"a conflict": {setup: written(func(s said) {
-			s.ask("b", 2, 4, put("@weekly", 7), coded(orrery.Conflict))
+			s.ask("b", 2, 4, put("@weekly", 7), coded(check.Conflict))
 			s.ask("c", 5, 6, get(true), shows(1, 1, jobX(false, "@hourly")))
 		}), checks: 3},
 		"what is unknown may have happened": {setup: written(func(s said) {
-			s.ask("b", 2, 4, put("@weekly", 0), coded(orrery.Unknown))
+			s.ask("b", 2, 4, put("@weekly", 0), coded(check.Unknown))
 			s.ask("c", 5, 6, get(true), shows(1, 1, jobX(false, "@hourly")))
 			s.ask("c", 7, 8, get(true), shows(1, 2, jobX(false, "@weekly")))
 		}), checks: 4},
 		"once": {setup: written(func(s said) {
-			s.ask("b", 2, 4, flip(), coded(orrery.Unknown))
+			s.ask("b", 2, 4, flip(), coded(check.Unknown))
 			s.ask("c", 5, 6, get(true), shows(1, 2, jobX(true, "@hourly")))
 			s.ask("c", 7, 8, get(true), shows(1, 3, jobX(false, "@hourly")))
 		}), violation: "c got an answer at 00:00:08 about job x: version 3"},
@@ -148,18 +148,18 @@ func TestJobsLinearizable(t *testing.T) {
 		}), violation: "c got an answer at 00:00:03 about job x: version 2"},
 		"what was never answered may have happened": {setup: written(func(s said) {
 			s.ask("b", 4, -1, remove(), nil)
-			s.ask("c", 5, 6, get(true), coded(orrery.NotFound))
+			s.ask("c", 5, 6, get(true), coded(check.NotFound))
 		}), checks: 3},
 		"what is unavailable did not happen": {setup: written(func(s said) {
-			s.ask("b", 2, 4, put("@weekly", 0), coded(orrery.Unavailable))
+			s.ask("b", 2, 4, put("@weekly", 0), coded(check.Unavailable))
 			s.ask("c", 7, 8, get(true), shows(1, 2, jobX(false, "@weekly")))
 		}), violation: "c got an answer at 00:00:08 about job x: version 2"},
 		"unless it was tried before": {setup: written(func(s said) {
-			s.ask("b", 2, 4, put("@weekly", 0), coded(orrery.Unavailable)).Tries = 2
+			s.ask("b", 2, 4, put("@weekly", 0), coded(check.Unavailable)).Tries = 2
 			s.ask("c", 7, 8, get(true), shows(1, 2, jobX(false, "@weekly")))
 		}), checks: 3},
 		"not found, although it exists": {setup: written(func(s said) {
-			s.ask("c", 7, 8, get(true), coded(orrery.NotFound))
+			s.ask("c", 7, 8, get(true), coded(check.NotFound))
 		}), violation: "c got an answer at 00:00:08 about job x: not_found"},
 		"a list without it": {setup: written(func(s said) {
 			s.ask("c", 7, 8, listAll(), &orrerypb.Response{Answer: &orrerypb.Answer{}})
@@ -182,13 +182,13 @@ func TestJobsLinearizable(t *testing.T) {
 					PutJob: &orrerypb.PutJobRequest{Job: &orrerypb.Job{Name: "x", Ephemeral: true}},
 				},
 			}, done(1, 1))
-			s.ask("c", 7, 8, get(true), coded(orrery.NotFound))
+			s.ask("c", 7, 8, get(true), coded(check.NotFound))
 			s.ask("a", 9, 10, &orrerypb.Request{
 				Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: &orrerypb.Job{Name: "y"}}},
 			}, done(2, 1))
 		}), checks: 1},
 		"other jobs are not checked": {setup: written(func(s said) {
-			s.ask("c", 7, 8, get(true), coded(orrery.NotFound))
+			s.ask("c", 7, 8, get(true), coded(check.NotFound))
 			s.ask("a", 9, 10, &orrerypb.Request{
 				Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: &orrerypb.Job{Name: "y"}}},
 			}, done(2, 1))
@@ -275,7 +275,7 @@ func chat(m *model, chance *rand.Rand, n int) {
 	uid, state := uint64(0), register{}
 	jobs := map[int]*orrerypb.Job{}
 	for _, i := range order {
-		request, response := put(fmt.Sprintf("@every %ds", i+1), 0), coded(orrery.NotFound)
+		request, response := put(fmt.Sprintf("@every %ds", i+1), 0), coded(check.NotFound)
 		switch kind := chance.IntN(6); {
 		case kind < 2:
 			if !state.exists {
@@ -311,7 +311,7 @@ func chat(m *model, chance *rand.Rand, n int) {
 			r.Answered = -1
 			r.Response = nil
 		case 1:
-			r.Response = coded(orrery.Unknown)
+			r.Response = coded(check.Unknown)
 		}
 	}
 }

@@ -7,7 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -15,23 +16,23 @@ import (
 // chained are a parent and jobs that run after it.
 func chained(change func(*model)) func(*model) {
 	return func(m *model) {
-		m.put(orrery.Job{Name: "parent", Schedule: "@every 20s", Executor: "shell"})
-		m.put(orrery.Job{Name: "left", Needs: []orrery.Need{{Job: "parent"}}, Executor: "shell"})
-		m.put(orrery.Job{
+		m.put(job.Job{Name: "parent", Schedule: "@every 20s", Executor: "shell"})
+		m.put(job.Job{Name: "left", Needs: []job.Need{{Job: "parent"}}, Executor: "shell"})
+		m.put(job.Job{
 			Name:     "right",
-			Needs:    []orrery.Need{{Job: "parent", On: orrery.NeedAlways}},
+			Needs:    []job.Need{{Job: "parent", On: job.NeedAlways}},
 			Executor: "shell",
 		})
-		m.put(orrery.Job{
+		m.put(job.Job{
 			Name:     "alarm",
-			Needs:    []orrery.Need{{Job: "parent", On: orrery.NeedFailure}},
+			Needs:    []job.Need{{Job: "parent", On: job.NeedFailure}},
 			Executor: "shell",
 		})
-		m.put(orrery.Job{Name: "both", Needs: []orrery.Need{{Job: "left"}, {Job: "right"}}, Executor: "shell"})
-		m.put(orrery.Job{
+		m.put(job.Job{Name: "both", Needs: []job.Need{{Job: "left"}, {Job: "right"}}, Executor: "shell"})
+		m.put(job.Job{
 			Name:     "either",
-			Needs:    []orrery.Need{{Job: "left"}, {Job: "alarm"}},
-			Join:     orrery.JoinAny,
+			Needs:    []job.Need{{Job: "left"}, {Job: "alarm"}},
+			Join:     job.JoinAny,
 			Executor: "shell",
 		})
 		m.until(30 * time.Second)
@@ -73,8 +74,8 @@ func TestChainOnce(t *testing.T) {
 		},
 		"decided again and again": {setup: func(m *model) {
 			m.state.Mutate("keep-outbox-row")
-			m.put(orrery.Job{Name: "parent", Schedule: "@every 1h", Executor: "shell"})
-			m.put(orrery.Job{Name: "left", Needs: []orrery.Need{{Job: "parent"}}, Executor: "shell"})
+			m.put(job.Job{Name: "parent", Schedule: "@every 1h", Executor: "shell"})
+			m.put(job.Job{Name: "left", Needs: []job.Need{{Job: "parent"}}, Executor: "shell"})
 			m.run("parent")
 			m.until(3 * time.Second)
 		}, violation: "execution 3 of left was created at 00:00:01.020 to run after execution 1, as execution 2 was before"},
@@ -110,7 +111,7 @@ func TestChainOnce(t *testing.T) {
 							Execution: e.Execution,
 							Uid:       e.Uid,
 							Job:       e.Job,
-							Outcome:   uint32(orrery.OutcomeSkipped),
+							Outcome:   uint32(execution.OutcomeSkipped),
 							Reason:    "disabled",
 						},
 					}
@@ -443,9 +444,9 @@ func TestEvidenceIsShort(t *testing.T) {
 
 func TestCalmBound(t *testing.T) {
 	for want, got := range map[time.Duration]time.Duration{
-		60 * time.Second: CalmBound(orrery.ClusterConfig{}, Params{}),
-		7 * time.Second:  CalmBound(orrery.ClusterConfig{}, Params{Within: 7 * time.Second}),
-		75 * time.Second: CalmBound(orrery.ClusterConfig{LostAfter: 45 * time.Second}, Params{}),
+		60 * time.Second: CalmBound(job.ClusterConfig{}, Params{}),
+		7 * time.Second:  CalmBound(job.ClusterConfig{}, Params{Within: 7 * time.Second}),
+		75 * time.Second: CalmBound(job.ClusterConfig{LostAfter: 45 * time.Second}, Params{}),
 	} {
 		if got != want {
 			t.Errorf("got %v, want %v", got, want)

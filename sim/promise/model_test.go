@@ -9,7 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -64,7 +66,7 @@ func newModel(t testing.TB) *model {
 	}
 	t.Cleanup(func() { state.Close() })
 	m := &model{
-		History: &History{Start: epoch, Config: orrery.ClusterConfig{}.WithDefaults()},
+		History: &History{Start: epoch, Config: job.ClusterConfig{}.WithDefaults()},
 		t:       t, state: state, term: 1, runs: map[uint64]int{},
 		plan: func(job string, a *orrerypb.AttemptRef) plan {
 			return plan{takes: time.Second, output: fmt.Sprint(job, " ", a.GetExecution(), ".", a.GetN())}
@@ -154,11 +156,11 @@ func (m *model) lead() {
 	for _, t := range timers {
 		switch t.Kind {
 		case store.TimerBackoff:
-			x := m.state.Executions([]orrery.ExecutionID{t.Execution})[0]
+			x := m.state.Executions([]execution.ID{t.Execution})[0]
 			m.assign(uint64(t.Execution), t.Slot, t.N+1, m.choose(x, t.Slot)...)
 		default:
 			m.commit(&orrerypb.Command_Cancel{
-				Cancel: &orrerypb.Cancel{Execution: uint64(t.Execution), Reason: string(orrery.ReasonDeadline)},
+				Cancel: &orrerypb.Cancel{Execution: uint64(t.Execution), Reason: string(execution.ReasonDeadline)},
 			})
 		}
 	}
@@ -178,19 +180,19 @@ func (m *model) settle(key *orrerypb.OutboxKey) {
 	m.commit(&orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Chain{Chain: key}}})
 }
 
-func (m *model) schedule(r *orrerypb.JobRecord) *orrery.Schedule {
-	s, err := orrery.ParseSchedule(wire.ToJob(r.GetJob()).ScheduleSpec(m.state.Config(), wire.Time(r.GetCreatedNs())))
+func (m *model) schedule(r *orrerypb.JobRecord) *schedule.Schedule {
+	s, err := schedule.Parse(wire.ToJob(r.GetJob()).ScheduleSpec(m.state.Config(), wire.Time(r.GetCreatedNs())))
 	if err != nil {
 		m.t.Fatal(err)
 	}
 	return s
 }
 
-func (m *model) decide(r *orrerypb.JobRecord, head time.Time) orrery.Decision {
-	return orrery.Decide(m.schedule(r), wire.ToJob(r.GetJob()).MisfirePolicy(m.state.Config()), head, m.clock())
+func (m *model) decide(r *orrerypb.JobRecord, head time.Time) schedule.Decision {
+	return schedule.Decide(m.schedule(r), wire.ToJob(r.GetJob()).MisfirePolicy(m.state.Config()), head, m.clock())
 }
 
-func (m *model) fire(r *orrerypb.JobRecord, d orrery.Decision) {
+func (m *model) fire(r *orrerypb.JobRecord, d schedule.Decision) {
 	m.commit(&orrerypb.Command_Fire{Fire: &orrerypb.Fire{Items: []*orrerypb.FireItem{{
 		Uid: r.GetUid(), Version: r.GetVersion(), Decision: wire.FromDecision(d),
 	}}}})
@@ -250,7 +252,7 @@ func (m *model) propose(commands ...*orrerypb.Command) *orrerypb.Answer {
 	for _, n := range m.state.Notifications(m.delivered, 100) {
 		m.delivered = n.GetId()
 		m.Effects = append(m.Effects, Effect{
-			Had: true, At: m.now, ID: n.GetId(), Execution: orrery.ExecutionID(n.GetExecution()),
+			Had: true, At: m.now, ID: n.GetId(), Execution: execution.ID(n.GetExecution()),
 			Kind: n.GetKind(), Own: n.GetWebhook() != nil,
 		})
 	}
@@ -259,7 +261,7 @@ func (m *model) propose(commands ...*orrerypb.Command) *orrerypb.Answer {
 		case store.EventAttemptAssigned:
 			m.after(travels, func() { m.begin(e) })
 		case store.EventCancelling:
-			m.after(travels, func() { m.kill(e.GetExecution(), orrery.Reason(e.GetReason())) })
+			m.after(travels, func() { m.kill(e.GetExecution(), execution.Reason(e.GetReason())) })
 		}
 	}
 	return answers[0]
@@ -268,56 +270,56 @@ func (m *model) propose(commands ...*orrerypb.Command) *orrerypb.Answer {
 // begin starts the process of an attempt.
 func (m *model) begin(e *orrerypb.Event) {
 	id, fence := wire.ToAttempt(e.GetAttempt())
-	x := m.state.Executions([]orrery.ExecutionID{id.Execution})
+	x := m.state.Executions([]execution.ID{id.Execution})
 	if len(x) == 0 || x[0].Execution.GetCancelling() != "" {
-		m.finish(e.GetAttempt(), orrery.Result{Reason: orrery.ReasonUser})
+		m.finish(e.GetAttempt(), execution.Result{Reason: execution.ReasonUser})
 		return // the cancel was faster
 	}
-	job := wire.ToJob(x[0].Job.GetJob()).WithDefaults(m.Config)
-	p := m.plan(job.Name, e.GetAttempt())
+	j := wire.ToJob(x[0].Job.GetJob()).WithDefaults(m.Config)
+	p := m.plan(j.Name, e.GetAttempt())
 	m.runs[uint64(fence)] = len(m.Processes)
 	m.Processes = append(m.Processes, Process{
-		Member: e.GetMember(), Incarnation: 1, Attempt: id, Fence: fence, Job: job.Name, UID: orrery.UID(e.GetUid()),
-		Exclusive: job.Delivery == orrery.DeliveryExclusive, Started: m.now, Ended: -1,
-		Result: orrery.Result{Started: m.clock()},
+		Member: e.GetMember(), Incarnation: 1, Attempt: id, Fence: fence, Job: j.Name, UID: job.UID(e.GetUid()),
+		Exclusive: j.Delivery == job.DeliveryExclusive, Started: m.now, Ended: -1,
+		Result: execution.Result{Started: m.clock()},
 	})
 	m.after(p.takes, func() {
-		result := orrery.Result{Succeeded: p.exit == 0, ExitCode: p.exit, Output: []byte(p.output)}
+		result := execution.Result{Succeeded: p.exit == 0, ExitCode: p.exit, Output: []byte(p.output)}
 		if p.exit != 0 {
-			result.Reason = orrery.ReasonExit
+			result.Reason = execution.ReasonExit
 		}
 		m.end(e.GetAttempt(), result, travels)
 	})
 	if p.lost > 0 {
 		m.after(p.lost, func() {
 			if !p.kept {
-				m.end(e.GetAttempt(), orrery.Result{Reason: orrery.ReasonCutOff, ExitCode: 137}, 5*time.Second)
+				m.end(e.GetAttempt(), execution.Result{Reason: execution.ReasonCutOff, ExitCode: 137}, 5*time.Second)
 			}
-			why := orrery.ReasonRestarted
+			why := execution.ReasonRestarted
 			if p.silent {
-				why = orrery.ReasonSilent
+				why = execution.ReasonSilent
 			}
 			m.lose(e.GetAttempt(), why)
 		})
 	}
 }
 
-func (m *model) lose(ref *orrerypb.AttemptRef, why orrery.Reason) {
+func (m *model) lose(ref *orrerypb.AttemptRef, why execution.Reason) {
 	m.commit(&orrerypb.Command_Lost{
 		Lost: &orrerypb.Lost{Items: []*orrerypb.LostItem{{Attempt: ref, Reason: string(why)}}},
 	})
 }
 
-func (m *model) kill(execution uint64, reason orrery.Reason) {
+func (m *model) kill(id uint64, reason execution.Reason) {
 	for _, p := range m.Processes {
-		if _, runs := m.runs[uint64(p.Fence)]; runs && uint64(p.Attempt.Execution) == execution {
-			m.end(wire.FromAttempt(p.Attempt, p.Fence), orrery.Result{Reason: reason, ExitCode: 143}, travels)
+		if _, runs := m.runs[uint64(p.Fence)]; runs && uint64(p.Attempt.Execution) == id {
+			m.end(wire.FromAttempt(p.Attempt, p.Fence), execution.Result{Reason: reason, ExitCode: 143}, travels)
 		}
 	}
 }
 
 // end ends a running process, and reports its result a little later.
-func (m *model) end(ref *orrerypb.AttemptRef, result orrery.Result, reported time.Duration) {
+func (m *model) end(ref *orrerypb.AttemptRef, result execution.Result, reported time.Duration) {
 	i, runs := m.runs[ref.GetFence()]
 	if !runs {
 		return
@@ -330,7 +332,7 @@ func (m *model) end(ref *orrerypb.AttemptRef, result orrery.Result, reported tim
 	m.after(reported, func() { m.finish(ref, result) })
 }
 
-func (m *model) finish(ref *orrerypb.AttemptRef, result orrery.Result) {
+func (m *model) finish(ref *orrerypb.AttemptRef, result execution.Result) {
 	m.commit(&orrerypb.Command_Finish{
 		Finish: &orrerypb.Finish{Items: []*orrerypb.FinishItem{{Attempt: ref, Result: wire.FromResult(result)}}},
 	})
@@ -354,18 +356,18 @@ func (m *model) ask(r *orrerypb.Request, body any) *orrerypb.Answer {
 type edit struct {
 	record  *orrerypb.JobRecord
 	state   *orrerypb.JobState
-	settled orrery.Decision
+	settled schedule.Decision
 }
 
 func (m *model) edit(name string) edit {
 	e := edit{}
 	e.record, e.state = m.state.Job(name)
 	head := wire.Time(e.state.GetNextNs())
-	e.settled = orrery.Decision{Next: head}
+	e.settled = schedule.Decision{Next: head}
 	switch {
 	case head.IsZero() || head.After(m.clock()):
 	case m.state.Paused():
-		e.settled = orrery.Settle(m.schedule(e.record), head, m.clock(), orrery.ReasonPaused)
+		e.settled = schedule.Settle(m.schedule(e.record), head, m.clock(), execution.ReasonPaused)
 	default:
 		e.settled = m.decide(e.record, head)
 	}
@@ -377,7 +379,7 @@ func (e edit) base() *orrerypb.JobBase {
 }
 
 // put writes a job. A past @at is due immediately.
-func (m *model) put(j orrery.Job) *orrerypb.Answer {
+func (m *model) put(j job.Job) *orrerypb.Answer {
 	j = j.WithDefaults(m.Config)
 	e := m.edit(j.Name)
 	created := m.clock()
@@ -405,13 +407,13 @@ func (m *model) put(j orrery.Job) *orrerypb.Answer {
 }
 
 // with writes a job, and runs up to a time.
-func (m *model) with(j orrery.Job, until time.Duration) {
+func (m *model) with(j job.Job, until time.Duration) {
 	m.put(j)
 	m.until(until)
 }
 
 // play writes a job, and runs until the cluster has settled.
-func (m *model) play(j orrery.Job) {
+func (m *model) play(j job.Job) {
 	m.put(j)
 	m.heal()
 }
@@ -455,9 +457,9 @@ func (m *model) run(name string) *orrerypb.Answer {
 		})
 }
 
-func (m *model) cancel(execution uint64) {
-	m.ask(&orrerypb.Request{Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: execution}}},
-		&orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: execution, Reason: string(orrery.ReasonUser)}})
+func (m *model) cancel(id uint64) {
+	m.ask(&orrerypb.Request{Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: id}}},
+		&orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: id, Reason: string(execution.ReasonUser)}})
 }
 
 // elect gives the cluster another leader.

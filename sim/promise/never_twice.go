@@ -7,7 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -148,7 +150,7 @@ func (e *errands) forgot(x *errand, run *errandRun, until time.Duration) *Break 
 func (b *Break) hadEnd(x *errand, run *errandRun, at time.Duration) bool {
 	return slices.ContainsFunc(b.Restore.rows(at), func(row *orrerypb.ArchiveRow) bool {
 		end := row.GetExecution()
-		return end.GetId() == run.id && end.GetBooking() == x.key && orrery.Reason(end.GetReason()) != orrery.ReasonRestored
+		return end.GetId() == run.id && end.GetBooking() == x.key && execution.Reason(end.GetReason()) != execution.ReasonRestored
 	})
 }
 
@@ -289,7 +291,7 @@ func (e *errands) addUnbooked() {
 		watches := func(name string) bool { return last.watches(e.member(name), v) }
 		for _, trigger := range v.def.Triggers {
 			switch {
-			case trigger.Kind == orrery.TriggerFile:
+			case trigger.Kind == option.TriggerFile:
 				e.offerFiles(j.name, trigger, since, watches)
 			case slices.ContainsFunc(last.trusted(), func(m Member) bool { return watches(m.Name) }):
 				e.offerMessages(j.name, trigger, since, e.isBusy(j.name) || last.held(j).touch(e.End-offerTakes, e.End))
@@ -298,7 +300,7 @@ func (e *errands) addUnbooked() {
 	}
 }
 
-func (e *errands) offerFiles(job string, trigger orrery.Trigger, since time.Duration, watches func(member string) bool) {
+func (e *errands) offerFiles(job string, trigger job.Trigger, since time.Duration, watches func(member string) bool) {
 	settle, _ := time.ParseDuration(trigger.Options["settle"])
 	for i, f := range e.Files {
 		matches, _ := path.Match(trigger.Options["file"], f.Path)
@@ -312,7 +314,7 @@ func (e *errands) offerFiles(job string, trigger orrery.Trigger, since time.Dura
 }
 
 // offerMessages adds the messages of a trigger. While its job has no room, they wait in the broker.
-func (e *errands) offerMessages(job string, trigger orrery.Trigger, since time.Duration, noRoom bool) {
+func (e *errands) offerMessages(job string, trigger job.Trigger, since time.Duration, noRoom bool) {
 	for _, m := range e.Messages {
 		selected := m.Topic == trigger.Options["topic"] && trigger.Options["brokerAddress"] == Broker
 		if _, acked := m.Acked[job]; selected && m.Published > since && (acked || !noRoom) {

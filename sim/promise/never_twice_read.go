@@ -6,7 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -137,12 +138,14 @@ func (e *errands) readCommit(c *Commit) {
 			e.written[key.job] = c.At
 			e.deleted[key.job] = append(e.deleted[key.job], c.At)
 		case kind == store.EventExecutionClosed, kind == store.EventSkipped:
-			isGuess := orrery.Reason(event.GetReason()) == orrery.ReasonRestored // its booking is still to be settled
+			isGuess := execution.Reason(
+				event.GetReason(),
+			) == execution.ReasonRestored // its booking is still to be settled
 			if run := e.runAt(event.GetExecution(), c.At); run != nil && !isGuess {
 				run.closed = cmp.Or(run.closed, c.At)
 			}
 		case x == nil:
-		case kind == store.EventBooked && !booked[key] && orrery.Reason(event.GetReason()) == orrery.ReasonRestored:
+		case kind == store.EventBooked && !booked[key] && execution.Reason(event.GetReason()) == execution.ReasonRestored:
 			// The archive has brought it back, and nobody has asked again.
 		case kind == store.EventBooked && releases[key.job] && !booked[key]:
 			x.released = append(x.released, c.At)
@@ -151,7 +154,7 @@ func (e *errands) readCommit(c *Commit) {
 		case kind == store.EventBookingCancelled:
 			x.withdrawn = append(x.withdrawn, c.At)
 			x.withdrawnNs = append(x.withdrawnNs, event.GetAtNs())
-		case kind == store.EventExecutionCreated && orrery.CauseKind(event.GetCause()) == orrery.CauseBooking:
+		case kind == store.EventExecutionCreated && execution.CauseKind(event.GetCause()) == execution.CauseBooking:
 			run := &errandRun{id: event.GetExecution(), uid: event.GetUid(), created: c.At}
 			x.runs = append(x.runs, run)
 			e.runs[run.id] = append(e.runs[run.id], run)
@@ -162,7 +165,7 @@ func (e *errands) readCommit(c *Commit) {
 func (e *errands) put(puts ...*orrerypb.PutJob) {
 	for _, put := range puts {
 		def := wire.ToJob(put.GetJob())
-		e.everywhere[def.Name] = def.Placement(e.Config).Targets == orrery.TargetsAll
+		e.everywhere[def.Name] = def.Placement(e.Config).Targets == placement.TargetsAll
 	}
 }
 

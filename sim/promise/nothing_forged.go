@@ -8,7 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -166,7 +166,7 @@ func clientOnlyCommand(command *orrerypb.Command) string {
 			return "backfill of " + cause.Backfill.GetJob()
 		}
 	case *orrerypb.Command_Cancel:
-		if orrery.Reason(b.Cancel.GetReason()) == orrery.ReasonUser {
+		if execution.Reason(b.Cancel.GetReason()) == execution.ReasonUser {
 			return "cancel by a user"
 		}
 	}
@@ -260,7 +260,9 @@ func matchesRequest(r *orrerypb.Request, command *orrerypb.Command) bool {
 	case *orrerypb.Request_Cancel, *orrerypb.Request_CancelItems:
 		cancel, asked := command.GetCancel(), cmp.Or(r.GetCancel(), r.GetCancelItems())
 		return cancel != nil && cancel.GetExecution() == asked.GetExecution() &&
-			slices.Equal(cancel.GetItems(), asked.GetItems()) && orrery.Reason(cancel.GetReason()) == orrery.ReasonUser
+			slices.Equal(
+				cancel.GetItems(), asked.GetItems(),
+			) && execution.Reason(cancel.GetReason()) == execution.ReasonUser
 	case *orrerypb.Request_Pause:
 		set := command.GetSetPaused()
 		return set != nil && set.GetPaused() == b.Pause.GetPaused() &&

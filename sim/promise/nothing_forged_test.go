@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -155,7 +155,7 @@ func TestNothingForged(t *testing.T) {
 			m.with(j, 30*s)
 		}},
 		"backfills and cancels": {setup: func(m *model) {
-			m.with(orrery.Job{Name: "a", Schedule: "@every 10s", Executor: "shell"}, 30*s)
+			m.with(job.Job{Name: "a", Schedule: "@every 10s", Executor: "shell"}, 30*s)
 			fill := &orrerypb.Backfill{Job: "a", DueNs: []int64{at(10 * s), at(20 * s)}}
 			m.ask(&orrerypb.Request{
 				Body: &orrerypb.Request_Backfill{
@@ -168,7 +168,7 @@ func TestNothingForged(t *testing.T) {
 			m.cancel(4)
 		}, checks: 3},
 		"a backfill of more": {setup: func(m *model) {
-			m.with(orrery.Job{Name: "a", Schedule: "@every 10s", Executor: "shell"}, 30*s)
+			m.with(job.Job{Name: "a", Schedule: "@every 10s", Executor: "shell"}, 30*s)
 			fill := &orrerypb.Backfill{Job: "a", DueNs: []int64{at(10 * s), at(20 * s)}}
 			m.ask(&orrerypb.Request{
 				Body: &orrerypb.Request_Backfill{

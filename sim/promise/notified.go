@@ -5,13 +5,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 // notificationKey identifies a notification, which may be tried several times.
 type notificationKey struct {
-	execution orrery.ExecutionID
+	execution execution.ID
 	kind      string
 	own       bool
 }
@@ -72,7 +73,7 @@ func newDeliveries(t *checker, isMonitor bool) deliveries {
 	return n
 }
 
-func (n deliveries) check(subjects []*execution) {
+func (n deliveries) check(subjects []*executionFacts) {
 	for _, x := range subjects {
 		n.order(x)
 	}
@@ -101,12 +102,12 @@ func (n deliveries) check(subjects []*execution) {
 
 // checkEndsInOrder checks that a monitor does not first hear of an end when it has heard of a later one of the job,
 // unless the job has many newer notifications.
-func (n deliveries) checkEndsInOrder(subjects []*execution) {
-	byID := map[orrery.ExecutionID]*execution{}
+func (n deliveries) checkEndsInOrder(subjects []*executionFacts) {
+	byID := map[execution.ID]*executionFacts{}
 	for _, x := range subjects {
 		byID[x.id] = x
 	}
-	newest := map[*job]*Effect{}
+	newest := map[*jobFacts]*Effect{}
 	for i := range n.Effects {
 		e := &n.Effects[i]
 		x := byID[e.Execution]
@@ -129,7 +130,7 @@ func (n deliveries) checkEndsInOrder(subjects []*execution) {
 const inOrder = 100
 
 // followers counts the members' notifications about an execution's job, from the end of that execution until a time.
-func followers(subjects []*execution, ended *execution, until time.Duration) (count int) {
+func followers(subjects []*executionFacts, ended *executionFacts, until time.Duration) (count int) {
 	for _, x := range subjects {
 		for _, owed := range x.notifications {
 			if x.job == ended.job && !owed.own && ended.closed.at <= owed.since && owed.since <= until {
@@ -141,7 +142,7 @@ func followers(subjects []*execution, ended *execution, until time.Duration) (co
 }
 
 // order determines the order of an execution's notifications.
-func (n deliveries) order(x *execution) {
+func (n deliveries) order(x *executionFacts) {
 	last := map[bool]notificationKey{}
 	for _, owed := range x.notifications {
 		next := notificationKey{x.id, owed.kind, owed.own}
@@ -170,7 +171,7 @@ func (n deliveries) orderEarlier() {
 		starts[about] = true
 	}
 	for _, row := range n.Opening.outbox {
-		start := notificationKey{orrery.ExecutionID(row.GetExecution()), store.NotificationBefore, row.GetWebhook() != nil}
+		start := notificationKey{execution.ID(row.GetExecution()), store.NotificationBefore, row.GetWebhook() != nil}
 		switch kind := row.GetKind(); {
 		case kind == store.NotificationBefore:
 			n.of[row.GetId()] = start
@@ -186,7 +187,7 @@ func (n deliveries) orderEarlier() {
 				continue
 			}
 			for _, own := range []bool{false, true} {
-				start := notificationKey{orrery.ExecutionID(e.GetExecution()), store.NotificationBefore, own}
+				start := notificationKey{execution.ID(e.GetExecution()), store.NotificationBefore, own}
 				since, isFollowed := n.followed[start]
 				if starts[start] && mayBeFollowed[start] && (!isFollowed || c.At < since) {
 					n.followed[start] = c.At
@@ -258,7 +259,7 @@ const (
 
 // checkDelivered checks that a notification was received in the right order, and as soon as the earlier
 // tries allow.
-func (n deliveries) checkDelivered(x *execution, owed requiredNotification) {
+func (n deliveries) checkDelivered(x *executionFacts, owed requiredNotification) {
 	n.checks++
 	about, who := notificationKey{x.id, owed.kind, owed.own}, "the members' webhook"
 	if owed.own {
@@ -291,8 +292,8 @@ func (n deliveries) checkDelivered(x *execution, owed requiredNotification) {
 }
 
 // checkUnwanted checks that no start or end is reported that the job's notify.on excludes.
-func (n deliveries) checkUnwanted(x *execution) {
-	if x.version == nil || x.version.def.Notify.On == orrery.NotifyDefault {
+func (n deliveries) checkUnwanted(x *executionFacts) {
+	if x.version == nil || x.version.def.Notify.On == job.NotifyDefault {
 		return
 	}
 	n.checks++
@@ -312,7 +313,7 @@ func (n deliveries) checkUnwanted(x *execution) {
 }
 
 // checkUnasked checks that a missed run is not reported against an explicit list of events.
-func (n deliveries) checkUnasked(x *execution) {
+func (n deliveries) checkUnasked(x *executionFacts) {
 	if !x.missedUnasked {
 		return
 	}
@@ -324,7 +325,7 @@ func (n deliveries) checkUnasked(x *execution) {
 }
 
 // checkNotRestated checks that marking some items as done does not report the failure of the others again.
-func (n deliveries) checkNotRestated(x *execution) {
+func (n deliveries) checkNotRestated(x *executionFacts) {
 	if !x.restatesFailure {
 		return
 	}
@@ -349,7 +350,7 @@ var notificationVerbs = map[string]string{
 
 // checkSlowReported checks that an execution is reported as slow if it runs longer than its job allows. A
 // leader that did not see it start counts from when it took over.
-func (n deliveries) checkSlowReported(x *execution) {
+func (n deliveries) checkSlowReported(x *executionFacts) {
 	if x.slowAfter == 0 || x.slow.happened() {
 		return
 	}

@@ -5,7 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -17,12 +18,12 @@ func TestTheStartIsNotifiedFirst(t *testing.T) {
 	followed := func(change func(m *model, start *Effect)) func(*model) {
 		return func(m *model) {
 			m.commit(&orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: 2}})
-			hook := orrery.Webhook{URL: "http://receiver.test"}
-			m.play(orrery.Job{
+			hook := job.Webhook{URL: "http://receiver.test"}
+			m.play(job.Job{
 				Name:     "beat",
 				Schedule: "@every 10s",
 				Executor: "shell",
-				Notify:   orrery.Notify{Before: hook, After: hook},
+				Notify:   job.Notify{Before: hook, After: hook},
 			})
 			change(m, &m.Effects[0])
 		}
@@ -70,7 +71,7 @@ func TestAStartFromBeforeABreakMayBeGivenUp(t *testing.T) {
 	failed := []Effect{{At: ended, ID: 99, Execution: 99, Failed: true}}
 	waiting := &Opening{At: 2 * ended, outbox: []*orrerypb.Notification{start, end}}
 	alone := &Opening{At: 2 * ended, outbox: []*orrerypb.Notification{start}}
-	open := &Opening{outbox: []*orrerypb.Notification{start}, Open: []orrery.ExecutionID{7}}
+	open := &Opening{outbox: []*orrerypb.Notification{start}, Open: []execution.ID{7}}
 	for name, tt := range map[string]struct {
 		history History
 		after   time.Duration // the end
@@ -94,7 +95,7 @@ func TestAStartFromBeforeABreakMayBeGivenUp(t *testing.T) {
 func TestTheMonitorGetsEachEndInOrder(t *testing.T) {
 	monitored := func(change func(m *model, ends []Effect) []Effect) func(*model) {
 		return func(m *model) {
-			m.play(orrery.Job{Name: "beat", Schedule: "@every 10s", Executor: "shell"})
+			m.play(job.Job{Name: "beat", Schedule: "@every 10s", Executor: "shell"})
 			ends := slices.Clone(m.Effects)
 			for i := range ends {
 				ends[i].Monitor = true

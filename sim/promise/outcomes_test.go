@@ -4,14 +4,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // beaten is a run of a job that succeeds every ten seconds, with a falsified history.
 func beaten(change func(m *model)) func(*model) {
 	return func(m *model) {
-		m.play(orrery.Job{Name: "beat", Schedule: "@every 10s", Executor: "shell"})
+		m.play(job.Job{Name: "beat", Schedule: "@every 10s", Executor: "shell"})
 		change(m)
 	}
 }
@@ -25,14 +25,14 @@ func TestNotified(t *testing.T) {
 		return func(m *model) {
 			m.commit(&orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: 2}})
 			m.commit(&orrerypb.Command_SetClusterConfig{SetClusterConfig: &orrerypb.SetClusterConfig{
-				Config: &orrerypb.ClusterConfig{NotifyBefore: true, NotifyAfter: uint32(orrery.NotifyEndsAll)},
+				Config: &orrerypb.ClusterConfig{NotifyBefore: true, NotifyAfter: uint32(job.NotifyEndsAll)},
 			}})
-			hook := orrery.Webhook{URL: "http://receiver.test"}
-			m.play(orrery.Job{
+			hook := job.Webhook{URL: "http://receiver.test"}
+			m.play(job.Job{
 				Name:     "beat",
 				Schedule: "@every 10s",
 				Executor: "shell",
-				Notify:   orrery.Notify{Before: hook, After: hook},
+				Notify:   job.Notify{Before: hook, After: hook},
 			})
 			change(m)
 		}
@@ -101,7 +101,7 @@ func TestPatience(t *testing.T) {
 			m.plan = func(string, *orrerypb.AttemptRef) plan {
 				return plan{takes: time.Hour, lost: after, silent: true}
 			}
-			m.play(orrery.Job{
+			m.play(job.Job{
 				Name:     "long",
 				Schedule: "@at " + epoch.Add(10*time.Second).Format(time.RFC3339),
 				Executor: "shell",

@@ -7,7 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -34,8 +36,8 @@ type dutyRun struct {
 	isManual  bool              // its own cause
 	createdNs int64
 	lastDue   int64 // of a span; otherwise 0
-	outcome   orrery.Outcome
-	reason    orrery.Reason
+	outcome   execution.Outcome
+	reason    execution.Reason
 	isLetGo   bool // a person has dismissed it, or cleared the history
 }
 
@@ -109,9 +111,9 @@ func (w *pastWork) read(c *Commit) {
 				run = &dutyRun{duty: duty{uid: e.GetUid(), due: e.GetDueNs()}, lastDue: e.GetSkippedToNs()}
 				w.add(run)
 			}
-			if run != nil && orrery.Reason(e.GetReason()) != orrery.ReasonRestored {
-				run.outcome = cmp.Or(orrery.Outcome(e.GetOutcome()), orrery.OutcomeSkipped)
-				run.reason = orrery.Reason(e.GetReason())
+			if run != nil && execution.Reason(e.GetReason()) != execution.ReasonRestored {
+				run.outcome = cmp.Or(execution.Outcome(e.GetOutcome()), execution.OutcomeSkipped)
+				run.reason = execution.Reason(e.GetReason())
 			}
 		}
 	}
@@ -128,18 +130,18 @@ func (w *pastWork) letGo(e *orrerypb.Event) {
 }
 
 func (w *pastWork) create(c *Commit, e *orrerypb.Event) {
-	cause := orrery.CauseKind(e.GetCause())
+	cause := execution.CauseKind(e.GetCause())
 	run := &dutyRun{id: e.GetExecution(), job: e.GetJob(), createdNs: e.GetAtNs(), rootUID: e.GetUid()}
 	switch origin := w.byID[cmp.Or(e.GetRepairs(), e.GetRoot())]; {
-	case cause == orrery.CauseScheduled, cause == orrery.CauseCatchUp, cause == orrery.CauseBackfill:
+	case cause == execution.CauseScheduled, cause == execution.CauseCatchUp, cause == execution.CauseBackfill:
 		run.due = e.GetDueNs()
-	case cause == orrery.CauseManual:
+	case cause == execution.CauseManual:
 		run.isManual = true
 		run.given = c.givenTo(run.id)
 		if len(run.given) > 0 {
 			run.values = fmt.Sprint(run.given)
 		}
-	case cause == orrery.CauseBooking, origin == nil:
+	case cause == execution.CauseBooking, origin == nil:
 		delete(w.byID, run.id) // another cluster may have used the id
 		return
 	default:
@@ -170,10 +172,10 @@ func (t *checker) checkRestoredWork() {
 		return
 	}
 	w := readPastWork(b)
-	unchanged := map[uint64]*job{}
+	unchanged := map[uint64]*jobFacts{}
 	for _, view := range b.Restore.state.Jobs {
 		uid := view.GetRecord().GetUid()
-		j := t.ledger().byUID[orrery.UID(uid)]
+		j := t.ledger().byUID[job.UID(uid)]
 		switch {
 		case j == nil || j.initial == nil || !t.covers(j.name):
 		case w.written[uid] >= b.Restore.Saved, j.versions[0].def.LatestOnly, j.versions[0].def.Elsewhere():
@@ -195,7 +197,7 @@ func (t *checker) checkRestoredWork() {
 }
 
 // checkDueSince checks the due times that a restore has decided, from the job's head in the snapshot on.
-func (t *checker) checkDueSince(w *pastWork, j *job, head int64) {
+func (t *checker) checkDueSince(w *pastWork, j *jobFacts, head int64) {
 	b, v := t.began, j.versions[0]
 	o, err := t.ledger().timetableOf(v)
 	if v.def.ForDate.Shift() == 0 || err != nil {
@@ -214,14 +216,14 @@ func (t *checker) checkDueSince(w *pastWork, j *job, head int64) {
 		t.checks++
 		if p := (duty{uid: uint64(j.uid), date: int32(o.dateFor(due)), due: due}); !w.accountsFor(b, p) {
 			t.violation(b.At, "%s was due at %s for %s, and after the restore at %s that is neither done, nor to come, nor listed",
-				j.name, moment(t.wall(due)), orrery.Date(p.date), moment(b.Restore.at))
+				j.name, moment(t.wall(due)), schedule.Date(p.date), moment(b.Restore.at))
 			return
 		}
 	}
 }
 
 // checkArchivedRun checks an execution of which the archive had the record x. root is the job that began its chain.
-func (t *checker) checkArchivedRun(w *pastWork, run *dutyRun, x *orrerypb.ExecutionRecord, root orrery.Job) {
+func (t *checker) checkArchivedRun(w *pastWork, run *dutyRun, x *orrerypb.ExecutionRecord, root job.Job) {
 	hasValues := false
 	for name, value := range run.given {
 		preset := root.Params[name].Default
@@ -229,7 +231,7 @@ func (t *checker) checkArchivedRun(w *pastWork, run *dutyRun, x *orrerypb.Execut
 	}
 	what := ""
 	switch {
-	case isFailure(orrery.Outcome(x.GetOutcome())) && (hasValues || (run.due != 0 && root.ForDate.Shift() != 0)):
+	case isFailure(execution.Outcome(x.GetOutcome())) && (hasValues || (run.due != 0 && root.ForDate.Shift() != 0)):
 		what = "its failure"
 	case x.GetOutcome() == 0 && run.isManual && hasValues:
 		what = "its request"
@@ -248,22 +250,22 @@ func (w *pastWork) accountsFor(b *Break, p duty) bool {
 	ids := map[uint64]bool{}
 	isSkipped, isDateDone := false, false
 	for _, run := range w.byJob[p.uid] {
-		succeeded := run.outcome == orrery.OutcomeSucceeded
+		succeeded := run.outcome == execution.OutcomeSucceeded
 		isDateDone = isDateDone || (succeeded && run.date == p.date && run.values == "")
 		inSpan := run.due <= p.due && p.due <= run.lastDue
 		isForDate := run.due == 0 && run.lastDue == 0 && run.date == p.date && run.values == p.values
 		if run.duty != p && !inSpan && !isForDate {
 			continue
 		}
-		endedEarly := run.outcome == orrery.OutcomeSkipped || run.outcome == orrery.OutcomeCancelled
-		isDropped := slices.Contains([]orrery.Reason{orrery.ReasonUser, orrery.ReasonPaused, orrery.ReasonRejected}, run.reason)
+		endedEarly := run.outcome == execution.OutcomeSkipped || run.outcome == execution.OutcomeCancelled
+		isDropped := slices.Contains([]execution.Reason{execution.ReasonUser, execution.ReasonPaused, execution.ReasonRejected}, run.reason)
 		if succeeded || run.isLetGo || (endedEarly && isDropped) {
 			return true
 		}
 		isSkipped = isSkipped || (endedEarly && p.due != 0) // any other due time of the date makes up for it
 		ids[run.id] = run.id != 0
 	}
-	isOpen := func(id orrery.ExecutionID) bool { return ids[uint64(id)] }
+	isOpen := func(id execution.ID) bool { return ids[uint64(id)] }
 	isListed := func(c *orrerypb.Concern) bool {
 		u := c.GetUndone()
 		isForDue := u.GetSubject() == 0 && (isSkipped || cmp.Or(u.GetOccurrence(), p.due) == p.due)

@@ -6,27 +6,30 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 // listing is what attention has said about a job.
 type listing struct {
-	uid      orrery.UID
+	uid      job.UID
 	name     string
 	work     []listed
-	stranded []orrery.Date // its chain has left it behind with the regular work for these
-	bookings int           // that have failed; they share one entry
-	held     int           // the bookings that a restore holds; so do they
-	unplaced bool          // it has found no member, which stands for its other misses
-	cut      bool          // older work is only counted
+	stranded []schedule.Date // its chain has left it behind with the regular work for these
+	bookings int             // that have failed; they share one entry
+	held     int             // the bookings that a restore holds; so do they
+	unplaced bool            // it has found no member, which stands for its other misses
+	cut      bool            // older work is only counted
 }
 
 // listed is how attention names undone work.
 type listed struct {
-	execution orrery.ExecutionID // 0 for a miss without values: skips in a row share a record
-	date      orrery.Date        // 0 unless it is owed
+	execution execution.ID  // 0 for a miss without values: skips in a row share a record
+	date      schedule.Date // 0 unless it is owed
 	owed      bool
 	missed    bool
 }
@@ -68,15 +71,15 @@ const concernsPerChange = 16
 // askAttention returns what the replica lists about the jobs whose undone work a commit may have changed.
 func (h *History) askAttention(replica *store.State, c *Commit) (all []listing) {
 	if h.watched == nil {
-		h.watched = map[orrery.UID]*watchedJob{}
+		h.watched = map[job.UID]*watchedJob{}
 	}
-	var changed []orrery.UID
+	var changed []job.UID
 	leavesOut := c.leavesMembersOut()
 	for _, e := range c.Events {
-		uid := orrery.UID(e.GetUid())
+		uid := job.UID(e.GetUid())
 		switch e.GetKind() {
 		case store.EventExecutionClosed, store.EventSkipped:
-			if h.watched[uid] == nil && orrery.Outcome(e.GetOutcome()) != orrery.OutcomeSucceeded {
+			if h.watched[uid] == nil && execution.Outcome(e.GetOutcome()) != execution.OutcomeSucceeded {
 				h.watched[uid] = &watchedJob{name: e.GetJob()}
 			}
 		case store.EventOutboxAdded:
@@ -130,12 +133,12 @@ func (h *History) askAllAttention(replica *store.State) (all []listing) {
 }
 
 // appendListing adds what the replica lists about a watched job, unless that is gone.
-func (h *History) appendListing(all []listing, replica *store.State, uid orrery.UID, at time.Duration) []listing {
+func (h *History) appendListing(all []listing, replica *store.State, uid job.UID, at time.Duration) []listing {
 	l := listing{uid: uid, name: h.watched[uid].name}
 	response := replica.Answer(&orrerypb.Request{
 		Body: &orrerypb.Request_Attention{Attention: &orrerypb.AttentionRequest{Job: l.name, NowNs: h.stamp(at)}},
 	})
-	if orrery.Code(response.GetAnswer().GetCode()) == orrery.NotFound {
+	if check.Code(response.GetAnswer().GetCode()) == check.NotFound {
 		return all
 	}
 	h.watched[uid].rest = len(response.GetConcerns()) / concernsPerChange
@@ -158,9 +161,9 @@ func (l *listing) add(c *orrerypb.Concern) {
 	switch u, kind := c.GetUndone(), c.GetKind(); {
 	case u == nil, u.GetFormer():
 	case kind == "stranded" && u.GetBehind() != 0 && u.GetSubject() == 0:
-		l.stranded = append(l.stranded, orrery.Date(u.GetDate()))
+		l.stranded = append(l.stranded, schedule.Date(u.GetDate()))
 	case kind == "failed", kind == "paused", kind == "missed", kind == "unplaced" && u.GetMissed():
-		named := listed{orrery.ExecutionID(u.GetExecution()), orrery.Date(u.GetDate()), u.GetOwed(), u.GetMissed()}
+		named := listed{execution.ID(u.GetExecution()), schedule.Date(u.GetDate()), u.GetOwed(), u.GetMissed()}
 		l.work = append(l.work, named.identity(u.GetSubject() != 0))
 	}
 }
@@ -195,7 +198,7 @@ func owedVisible(t *checker) {
 				x.id, x.job.name, moment(x.closed.at), x.reason)
 		}
 	}
-	differs := map[orrery.UID]bool{}
+	differs := map[job.UID]bool{}
 	for _, in := range t.ledger().inspections {
 		if t.covers(in.name) && !differs[in.uid] {
 			before := len(t.found)
@@ -226,7 +229,7 @@ func (t *checker) checkListing(in inspection) {
 		case in.mayOmit(u):
 		case held > 0 && u.x.standsIn():
 			held--
-		case bookings > 0 && !u.missed && u.x.original().cause == orrery.CauseBooking:
+		case bookings > 0 && !u.missed && u.x.original().cause == execution.CauseBooking:
 			bookings--
 		default:
 			t.violation(in.at, "execution %d of %s left its work for %s undone at %s, but at %s attention did not list %s",
@@ -245,7 +248,7 @@ func (in inspection) mayOmit(u *undone) bool {
 	case in.cut, u.former, u.forgotten, u.x.openAt(in.point):
 		return true
 	case !u.owed && (u.leftOut || u.outdated):
-		isOpen := func(x *execution) bool { return x.openAt(in.point) }
+		isOpen := func(x *executionFacts) bool { return x.openAt(in.point) }
 		return in.version.def.Disabled || in.partial || in.unplaced || slices.ContainsFunc(u.x.job.executions, isOpen)
 	case !u.owed:
 		return (u.missed && u.member == "") || in.version.def.Disabled || in.partial

@@ -4,7 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // paused checks named pauses against their logged definitions: a job in a pause is not fired, and a member in a
@@ -88,13 +90,13 @@ func (p pausedDecision) windowAt(stamp int64) (strictest window) {
 }
 
 // policyFor returns the policy for a due time, and whether it was missed: in a pause, or for too long.
-func (p pausedDecision) policyFor(due int64) (policy orrery.MisfirePolicy, missed bool) {
+func (p pausedDecision) policyFor(due int64) (policy schedule.MisfirePolicy, missed bool) {
 	policy, w := p.version.def.MisfirePolicy(p.config), p.windowAt(due)
-	policy.Policy = map[orrery.Missed]orrery.Misfire{
-		orrery.MissedDefault: policy.Policy,
-		orrery.MissedSkip:    orrery.MisfireSkip,
-		orrery.MissedOnce:    orrery.MisfireOnce,
-		orrery.MissedAll:     orrery.MisfireAll,
+	policy.Policy = map[pause.Missed]schedule.Misfire{
+		pause.MissedDefault: policy.Policy,
+		pause.MissedSkip:    schedule.MisfireSkip,
+		pause.MissedOnce:    schedule.MisfireOnce,
+		pause.MissedAll:     schedule.MisfireAll,
 	}[w.missed]
 	return policy, w.pause != "" || time.Duration(p.stamp-due) >= policy.After
 }
@@ -115,7 +117,8 @@ func (p pausedDecision) owed(due int64) bool {
 func (p pausedDecision) check() {
 	now := p.windowAt(p.stamp).pause
 	for _, e := range p.elements {
-		if ((now != "" && e.reason == orrery.ReasonPaused) || e.reason == orrery.ReasonDisabled) && p.endsSchedule() {
+		if ((now != "" && e.reason == execution.ReasonPaused) || e.reason == execution.ReasonDisabled) &&
+			p.endsSchedule() {
 			continue
 		}
 		for due, n := e.due, 0; due != 0 && due <= max(e.due, e.to) && n < maxMissed; due, n = p.oracle.next(due), n+1 {
@@ -139,7 +142,7 @@ func (p pausedDecision) fault(e element, due int64, now string) string {
 		return "was caught up, which the policy " + policy.Policy.String() + " does not allow"
 	case !fired && p.owed(due) && !p.version.job.hadFired(due, p.point):
 		return "was skipped, but it is owed under the policy " + policy.Policy.String()
-	case fired && e.catchUp != missed, !fired && (e.reason == orrery.ReasonPaused) != (p.windowAt(due).pause != ""):
+	case fired && e.catchUp != missed, !fired && (e.reason == execution.ReasonPaused) != (p.windowAt(due).pause != ""):
 		return "was decided for the wrong reason"
 	}
 	return ""

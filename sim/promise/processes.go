@@ -8,7 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 )
 
@@ -113,7 +114,7 @@ func (h *History) span(p *Process) string {
 }
 
 // processOf returns the process of an attempt, or nil.
-func (l *ledger) processOf(id orrery.AttemptID, fence orrery.Fence) *Process {
+func (l *ledger) processOf(id execution.AttemptID, fence execution.Fence) *Process {
 	for _, p := range l.processes[id.Execution] {
 		if p.Attempt == id && p.Fence == fence {
 			return p
@@ -129,7 +130,7 @@ func (l *ledger) processOf(id orrery.AttemptID, fence orrery.Fence) *Process {
 // has at-least-once delivery, or its member could not learn of the limit.
 func noOverlap(t *checker) {
 	l := t.ledger()
-	running := map[orrery.UID][]*Process{} // perhaps still running, by start
+	running := map[job.UID][]*Process{} // perhaps still running, by start
 	for i := range t.Processes {
 		p := &t.Processes[i]
 		x := l.byID[p.Attempt.Execution]
@@ -145,7 +146,7 @@ func noOverlap(t *checker) {
 
 // checkConcurrent checks the start of a process next to others of its job. For each current
 // execution it counts the others that were permitted earlier.
-func (t *checker) checkConcurrent(x *execution, p *Process, alive []*Process) {
+func (t *checker) checkConcurrent(x *executionFacts, p *Process, alive []*Process) {
 	if t.exceedsLimit(x, p, alive) {
 		return
 	}
@@ -160,12 +161,12 @@ func (t *checker) checkConcurrent(x *execution, p *Process, alive []*Process) {
 
 // exceedsLimit reports whether an execution runs together with more earlier ones than its
 // policy allows.
-func (t *checker) exceedsLimit(x *execution, p *Process, alive []*Process) bool {
+func (t *checker) exceedsLimit(x *executionFacts, p *Process, alive []*Process) bool {
 	limit := limitOf(x.policy)
 	if limit == 0 || x.ignoresOverlap() {
 		return false
 	}
-	beside := map[orrery.ExecutionID]bool{}
+	beside := map[execution.ID]bool{}
 	var first *Process
 	for _, other := range alive {
 		y := t.ledger().byID[other.Attempt.Execution]
@@ -188,7 +189,7 @@ func (t *checker) exceedsLimit(x *execution, p *Process, alive []*Process) bool 
 }
 
 // excused reports whether a process of y does not count against a later execution.
-func (t *checker) excused(y *execution, other, p *Process) bool {
+func (t *checker) excused(y *executionFacts, other, p *Process) bool {
 	if !t.lostBy(other, max(other.Started, p.Started)) {
 		return false
 	}
@@ -221,7 +222,7 @@ func limitOf(v *version) int {
 	switch {
 	case v == nil:
 		return 0
-	case v.def.Overlap != orrery.OverlapAllow:
+	case v.def.Overlap != job.OverlapAllow:
 		return 1
 	}
 	return v.def.MaxParallel
@@ -239,22 +240,22 @@ func (v *version) hasEarlierRules() bool { return v.def.Rules != 0 && v.def.Rule
 // limitsLost reports whether a version of a job limits its concurrent executions, and counts lost attempts against that
 // limit.
 func limitsLost(v *version) bool {
-	return limitOf(v) > 0 && (v.def.Overlap != orrery.OverlapAllow || !v.hasEarlierRules())
+	return limitOf(v) > 0 && (v.def.Overlap != job.OverlapAllow || !v.hasEarlierRules())
 }
 
 // everLimited reports whether any version of a job limits overlap.
-func everLimited(j *job) bool {
+func everLimited(j *jobFacts) bool {
 	return slices.ContainsFunc(j.versions, func(v *version) bool { return limitOf(v) > 0 || v.def.Ephemeral })
 }
 
 // limitText describes the policy under which an execution was permitted to run.
 func limitText(v *version, ran int) string {
 	switch v.def.Overlap {
-	case orrery.OverlapSkip:
+	case job.OverlapSkip:
 		return "its overlap policy was skip"
-	case orrery.OverlapQueue:
+	case job.OverlapQueue:
 		return "its overlap policy was queue"
-	case orrery.OverlapReplace:
+	case job.OverlapReplace:
 		return "its overlap policy was replace"
 	}
 	return fmt.Sprintf("at most %d may run concurrently, and %d did", v.def.MaxParallel, ran)
@@ -292,7 +293,7 @@ func targetsRespected(t *checker) {
 
 // checkHome checks that a process of a job with member_of runs where that job has run. The reference scheduler knows
 // the member of each item.
-func (t *checker) checkHome(x *execution, p *Process) {
+func (t *checker) checkHome(x *executionFacts, p *Process) {
 	for _, parent := range t.parentsOf(x) {
 		var homes []string
 		for y := parent; y != nil && parent.job.name == x.version.def.MemberOf; y = y.repairs {
@@ -312,7 +313,7 @@ func (t *checker) checkHome(x *execution, p *Process) {
 
 // checkCount checks the first attempts of an execution, which determine its slots: each
 // must be on its own member, and no more than requested. The reference scheduler demands enough.
-func (t *checker) checkCount(x *execution) {
+func (t *checker) checkCount(x *executionFacts) {
 	begun := x.attempts[0].assigned
 	members := x.chosen
 	for i, m := range members {
@@ -363,7 +364,7 @@ func (t *checker) checkRecord(a *attempt, p *Process) {
 		}
 	case p.until() > a.ended.at:
 		fail("as ended, but its process on %s ran %s", p.Member, t.span(p))
-	case p.PowerLost && !result.Succeeded && result.Reason == orrery.ReasonRestarted:
+	case p.PowerLost && !result.Succeeded && result.Reason == execution.ReasonRestarted:
 		// The power failed before the end of the process could be reported.
 	case p.PowerLost && differ(result, p.Result) != "":
 		fail("as %s, but its process died at %s in a power loss on %s", resultText(result), moment(p.Ended), p.Member)
@@ -373,13 +374,13 @@ func (t *checker) checkRecord(a *attempt, p *Process) {
 		(result.Finished.Sub(result.Started)-(p.Ended-p.Started)).Abs() > time.Second+(p.Ended-p.Started)/4 && !t.API:
 		// More than clocks may drift.
 		fail("with a run time of %v, but its process ran %s", result.Finished.Sub(result.Started), t.span(p))
-	case a.outcome != orrery.OutcomeLost && (a.outcome == orrery.OutcomeSucceeded) != p.Result.Succeeded:
+	case a.outcome != execution.OutcomeLost && (a.outcome == execution.OutcomeSucceeded) != p.Result.Succeeded:
 		fail("with outcome %d, but its process %s", a.outcome, resultText(p.Result))
 	}
 }
 
 // differ describes how a recorded result differs from the process, or returns "".
-func differ(recorded, real orrery.Result) string {
+func differ(recorded, real execution.Result) string {
 	switch {
 	case recorded.Succeeded != real.Succeeded, recorded.ExitCode != real.ExitCode, recorded.Reason != real.Reason:
 		return fmt.Sprintf("the end %q, but its process ended with %q", resultText(recorded), resultText(real))
@@ -395,11 +396,11 @@ func differ(recorded, real orrery.Result) string {
 	return ""
 }
 
-func resultText(r orrery.Result) string {
+func resultText(r execution.Result) string {
 	switch {
 	case r.Succeeded:
 		return "succeeded"
-	case r.Reason == orrery.ReasonExit:
+	case r.Reason == execution.ReasonExit:
 		return fmt.Sprintf("exit %d", r.ExitCode)
 	}
 	return fmt.Sprintf("%s, exit %d", r.Reason, r.ExitCode)

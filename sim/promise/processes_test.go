@@ -5,15 +5,18 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 // flaky always fails and has two retries.
-var flaky = orrery.Job{
+var flaky = job.Job{
 	Name: "flaky", Schedule: "@every 1m", Executor: "shell",
-	Retry: orrery.Retry{Max: 2, Backoff: orrery.Backoff{Initial: 5 * time.Second}},
+	Retry: job.Retry{Max: 2, Backoff: job.Backoff{Initial: 5 * time.Second}},
 }
 
 func fails(string, *orrerypb.AttemptRef) plan { return plan{takes: 2 * time.Second, exit: 3} }
@@ -36,8 +39,8 @@ func silentFirst(kept bool) func(string, *orrerypb.AttemptRef) plan {
 }
 
 // process returns the process of an attempt, to be changed.
-func (m *model) process(execution orrery.ExecutionID, slot, n int) *Process {
-	id := orrery.AttemptID{Execution: execution, Slot: slot, N: n}
+func (m *model) process(executionID execution.ID, slot, n int) *Process {
+	id := execution.AttemptID{Execution: executionID, Slot: slot, N: n}
 	i := slices.IndexFunc(m.Processes, func(p Process) bool { return p.Attempt == id })
 	if i < 0 {
 		m.t.Fatalf("attempt %v has no process", id)
@@ -63,14 +66,14 @@ func TestOneAttemptAtATime(t *testing.T) {
 		"at least once: a lost one may finish": {setup: func(m *model) {
 			m.plan = silentFirst(true)
 			j := flaky
-			j.Executor = orrery.ExecutorHTTP
+			j.Executor = option.ExecutorHTTP
 			m.play(j)
 		}},
 		"exclusive: a lost one kept running": {setup: retried(silentFirst(true), nil),
 			violation: "attempt 1.0.2 of flaky was started on m1 at 00:01:1"},
 		"at least once: the next began before the loss": {setup: func(m *model) {
 			j := flaky
-			j.Executor = orrery.ExecutorHTTP
+			j.Executor = option.ExecutorHTTP
 			m.plan = fails
 			m.play(j)
 			m.process(1, 0, 1).Ended = m.process(1, 0, 2).Started + s
@@ -87,7 +90,7 @@ func TestOneAttemptAtATime(t *testing.T) {
 		})},
 		"slots run concurrently": {setup: func(m *model) {
 			j := flaky
-			j.Targets = orrery.TargetsAll
+			j.Targets = placement.TargetsAll
 			m.play(j)
 		}, checks: 5},
 		"an attempt was started twice": {setup: retried(fails, func(m *model) {
@@ -119,7 +122,7 @@ func TestOneAttemptAtATime(t *testing.T) {
 
 func TestNoOverlap(t *testing.T) {
 	const s = time.Second
-	slow := func(j orrery.Job, knob bool) func(*model) {
+	slow := func(j job.Job, knob bool) func(*model) {
 		return func(m *model) {
 			if knob {
 				m.state.Mutate("no-overlap-check")
@@ -128,37 +131,37 @@ func TestNoOverlap(t *testing.T) {
 		}
 	}
 	runCases(t, "no-overlap", map[string]testCase{
-		"skip":        {setup: slow(orrery.Job{Overlap: orrery.OverlapSkip}, false), checks: 3},
-		"queue":       {setup: slow(orrery.Job{Overlap: orrery.OverlapQueue}, false), checks: 3},
-		"replace":     {setup: slow(orrery.Job{Overlap: orrery.OverlapReplace}, false), checks: 3},
-		"at most two": {setup: slow(orrery.Job{MaxParallel: 2}, false), checks: 3},
+		"skip":        {setup: slow(job.Job{Overlap: job.OverlapSkip}, false), checks: 3},
+		"queue":       {setup: slow(job.Job{Overlap: job.OverlapQueue}, false), checks: 3},
+		"replace":     {setup: slow(job.Job{Overlap: job.OverlapReplace}, false), checks: 3},
+		"at most two": {setup: slow(job.Job{MaxParallel: 2}, false), checks: 3},
 		"skip, broken": {
-			setup:     slow(orrery.Job{Overlap: orrery.OverlapSkip}, true),
+			setup:     slow(job.Job{Overlap: job.OverlapSkip}, true),
 			violation: "execution 2 of backup ran on m1 at 00:00:20.010, while 1 ran on m1 from 00:00:10.010 to 00:00:35.010; its overlap policy was skip",
 		},
 		"queue, broken": {
-			setup:     slow(orrery.Job{Overlap: orrery.OverlapQueue}, true),
+			setup:     slow(job.Job{Overlap: job.OverlapQueue}, true),
 			violation: "its overlap policy was queue",
 		},
 		"replace, broken": {
-			setup:     slow(orrery.Job{Overlap: orrery.OverlapReplace}, true),
+			setup:     slow(job.Job{Overlap: job.OverlapReplace}, true),
 			violation: "its overlap policy was replace",
 		},
 		"at most two, broken": {
-			setup:     slow(orrery.Job{MaxParallel: 2}, true),
+			setup:     slow(job.Job{MaxParallel: 2}, true),
 			violation: "execution 3 of backup ran on m1 at 00:00:30.010, while 1 ran on m1 from 00:00:10.010 to 00:00:35.010; at most 2 may run concurrently, and 3 did",
 		},
 		"executions started under another policy continue": {setup: func(m *model) {
 			m.plan = takes(35 * s)
 			m.with(backup, 33*s)
 			j := backup
-			j.Overlap = orrery.OverlapSkip
+			j.Overlap = job.OverlapSkip
 			m.play(j)
 		}, checks: 4},
 		"a late retry of the older execution": {setup: func(m *model) {
 			j := flaky
 			j.Schedule = "@every 10s"
-			j.Overlap = orrery.OverlapSkip
+			j.Overlap = job.OverlapSkip
 			m.plan = fails
 			m.play(j)
 			m.process(1, 0, 2).Started, m.process(1, 0, 2).Ended = 41*s, 43*s
@@ -166,38 +169,38 @@ func TestNoOverlap(t *testing.T) {
 		}, violation: "while 1 ran on m1 from 00:00:41 to 00:00:43"},
 		"a lost at-least-once attempt may finish beside the next": {setup: func(m *model) {
 			m.plan = silentFirst(true)
-			m.play(orrery.Job{
+			m.play(job.Job{
 				Name:     "mail",
 				Schedule: "@every 15s",
-				Executor: orrery.ExecutorHTTP,
-				Overlap:  orrery.OverlapSkip,
+				Executor: option.ExecutorHTTP,
+				Overlap:  job.OverlapSkip,
 			})
 		}},
 		"a lost exclusive attempt must have ended": {setup: func(m *model) {
 			m.plan = silentFirst(true)
-			m.play(orrery.Job{Name: "copy", Schedule: "@every 15s", Executor: "shell", Overlap: orrery.OverlapSkip})
+			m.play(job.Job{Name: "copy", Schedule: "@every 15s", Executor: "shell", Overlap: job.OverlapSkip})
 		}, violation: "execution 2 of copy ran on m1 at 00:00:30.010, while 1 ran on m1"},
 		"a lost attempt may continue if its member was silent before the edit": {setup: func(m *model) {
 			m.plan = silentFirst(true)
-			j := orrery.Job{Name: "copy", Schedule: "@every 15s", Executor: "shell"}
+			j := job.Job{Name: "copy", Schedule: "@every 15s", Executor: "shell"}
 			m.with(j, 20*s)
-			j.Overlap = orrery.OverlapSkip
+			j.Overlap = job.OverlapSkip
 			m.put(j)
 			m.plan = takes(s)
 			m.heal()
 		}, checks: 2},
 		"a lost attempt must have ended if its member could learn of the edit": {setup: func(m *model) {
 			m.plan = func(string, *orrerypb.AttemptRef) plan { return plan{takes: 80 * s, lost: 50 * s, kept: true} }
-			j := orrery.Job{Name: "copy", Schedule: "@every 15s", Executor: "shell"}
+			j := job.Job{Name: "copy", Schedule: "@every 15s", Executor: "shell"}
 			m.with(j, 20*s)
-			j.Overlap = orrery.OverlapSkip
+			j.Overlap = job.OverlapSkip
 			m.put(j)
 			m.plan = takes(s)
 			m.heal()
 		}, violation: "while 1 ran on m1"},
 		"other jobs are not checked": {setup: func(m *model) {
-			overlapping(orrery.Job{Overlap: orrery.OverlapSkip})(m)
-			m.put(orrery.Job{Name: "quiet", Schedule: "@every 15s", Overlap: orrery.OverlapSkip})
+			overlapping(job.Job{Overlap: job.OverlapSkip})(m)
+			m.put(job.Job{Name: "quiet", Schedule: "@every 15s", Overlap: job.OverlapSkip})
 			m.plan = takes(s)
 			m.until(m.now + 30*s)
 			m.process(1, 0, 1).Ended = -1
@@ -263,23 +266,23 @@ func TestRetriesBounded(t *testing.T) {
 		}, checks: 3},
 		"after a success": {
 			setup: retried("", nth(store.EventAttemptEnded, 1, func(e *orrerypb.Event) {
-				e.Outcome = uint32(orrery.OutcomeSucceeded)
+				e.Outcome = uint32(execution.OutcomeSucceeded)
 			})),
 			violation: "although attempt 1.0.1 had succeeded",
 		},
 		"after a loss that it does not retry": {setup: func(m *model) {
 			j := flaky
-			j.Retry.On = orrery.RetryOnFailure
+			j.Retry.On = job.RetryOnFailure
 			m.plan = fails
 			m.play(j)
-			nth(store.EventAttemptEnded, 1, func(e *orrerypb.Event) { e.Outcome = uint32(orrery.OutcomeLost) })(m)
+			nth(store.EventAttemptEnded, 1, func(e *orrerypb.Event) { e.Outcome = uint32(execution.OutcomeLost) })(m)
 		}, violation: "although attempt 1.0.1 had been lost"},
 		"after a loss that is the end": {setup: func(m *model) {
 			j := flaky
-			j.OnLost = orrery.OnLostFail
+			j.OnLost = job.OnLostFail
 			m.plan = fails
 			m.play(j)
-			nth(store.EventAttemptEnded, 1, func(e *orrerypb.Event) { e.Outcome = uint32(orrery.OutcomeLost) })(m)
+			nth(store.EventAttemptEnded, 1, func(e *orrerypb.Event) { e.Outcome = uint32(execution.OutcomeLost) })(m)
 		}, violation: "although attempt 1.0.1 had been lost"},
 		"before the former had ended": {setup: retried("", func(m *model) {
 			m.events(dropped(store.EventAttemptEnded, func(e *orrerypb.Event) bool {
@@ -317,10 +320,10 @@ func TestRetriesBounded(t *testing.T) {
 }
 
 func TestTargetsRespected(t *testing.T) {
-	placed := func(tags map[string]string, targets orrery.Targets, change func(*model)) func(*model) {
+	placed := func(tags map[string]string, targets placement.Targets, change func(*model)) func(*model) {
 		return func(m *model) {
 			m.until(time.Second)
-			m.play(orrery.Job{Name: "sweep", Schedule: "@every 20s", Tags: tags, Targets: targets, Executor: "shell"})
+			m.play(job.Job{Name: "sweep", Schedule: "@every 20s", Tags: tags, Targets: targets, Executor: "shell"})
 			m.until(m.now + time.Minute)
 			if change != nil {
 				change(m)
@@ -330,25 +333,25 @@ func TestTargetsRespected(t *testing.T) {
 	choose := func(members ...string) func(*model) {
 		return func(m *model) {
 			m.choose = func(store.JobExecution, int) []string { return members }
-			placed(map[string]string{"role": "web:2"}, orrery.TargetsOne, nil)(m)
+			placed(map[string]string{"role": "web:2"}, placement.TargetsOne, nil)(m)
 		}
 	}
 	runCases(t, "targets-respected", map[string]testCase{
-		"one of all": {setup: placed(nil, orrery.TargetsOne, nil), checks: 6},
+		"one of all": {setup: placed(nil, placement.TargetsOne, nil), checks: 6},
 		"two of those that match": {
-			setup:  placed(map[string]string{"role": "web:2"}, orrery.TargetsOne, nil),
+			setup:  placed(map[string]string{"role": "web:2"}, placement.TargetsOne, nil),
 			checks: 9,
 		},
 		"as many as there are": {
-			setup:  placed(map[string]string{"role": "work:7"}, orrery.TargetsOne, nil),
+			setup:  placed(map[string]string{"role": "work:7"}, placement.TargetsOne, nil),
 			checks: 9,
 		},
 		"all that match": {
-			setup:  placed(map[string]string{"role": "web"}, orrery.TargetsAll, nil),
+			setup:  placed(map[string]string{"role": "web"}, placement.TargetsAll, nil),
 			checks: 12,
 		},
 		"a member that does not match": {
-			setup: placed(map[string]string{"role": "web"}, orrery.TargetsOne, func(m *model) {
+			setup: placed(map[string]string{"role": "web"}, placement.TargetsOne, func(m *model) {
 				m.process(2, 0, 1).Member = "m5"
 			}),
 			violation: "attempt 2.0.1 of sweep ran on m5 at 00:00:41.010, which does not match map[role:web]",
@@ -391,7 +394,7 @@ func TestResultKept(t *testing.T) {
 		"it had failed": {setup: real(func(p *Process) {
 			p.Result.Succeeded = false
 			p.Result.ExitCode = 3
-			p.Result.Reason = orrery.ReasonExit
+			p.Result.Reason = execution.ReasonExit
 		}), violation: "with the end \"succeeded\", but its process ended with \"exit 3\""},
 		"it ran for longer": {
 			setup:     real(func(p *Process) { p.Result.Finished = p.Result.Finished.Add(s) }),
@@ -403,7 +406,7 @@ func TestResultKept(t *testing.T) {
 		},
 		"its machine lost power": {setup: real(func(p *Process) {
 			p.PowerLost = true
-			p.Result = orrery.Result{}
+			p.Result = execution.Result{}
 		}), violation: "as succeeded, but its process died at 00:00:31.010 in a power loss on m1"},
 		"its machine lost power after the report": {setup: real(func(p *Process) { p.PowerLost = true }), checks: 14},
 		"no process ever ran": {
@@ -412,12 +415,12 @@ func TestResultKept(t *testing.T) {
 		},
 		"the outcome differs": {setup: kept(func(m *model) {
 			m.events(changed(store.EventAttemptEnded, func(e *orrerypb.Event) {
-				e.Outcome = uint32(orrery.OutcomeFailed)
+				e.Outcome = uint32(execution.OutcomeFailed)
 			}))
 		}), violation: "with outcome 2, but its process succeeded"},
-		"killed by a power loss": {setup: powerLoss(orrery.ReasonRestarted), checks: 1},
+		"killed by a power loss": {setup: powerLoss(execution.ReasonRestarted), checks: 1},
 		"a power loss recorded as an exit": {
-			setup:     powerLoss(orrery.ReasonExit),
+			setup:     powerLoss(execution.ReasonExit),
 			violation: "died at 00:00:10.510 in a power loss on m1",
 		},
 		"it ended on a member that was left broken": {setup: kept(func(m *model) {
@@ -446,16 +449,16 @@ func TestResultKept(t *testing.T) {
 }
 
 // powerLoss kills a process with its machine. Its member later reports the given reason.
-func powerLoss(reason orrery.Reason) func(*model) {
+func powerLoss(reason execution.Reason) func(*model) {
 	return func(m *model) {
 		m.with(backup, 10*time.Second+500*time.Millisecond+travels)
 		p := m.process(1, 0, 1)
 		delete(m.runs, uint64(p.Fence))
 		p.Ended = m.now
 		p.PowerLost = true
-		p.Result = orrery.Result{}
+		p.Result = execution.Result{}
 		m.until(15 * time.Second)
-		m.finish(m.Commits[len(m.Commits)-1].Events[0].GetAttempt(), orrery.Result{Reason: reason})
+		m.finish(m.Commits[len(m.Commits)-1].Events[0].GetAttempt(), execution.Result{Reason: reason})
 		m.until(19 * time.Second)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // Promise is a property that must hold in every run, with its checker. Checkers change
@@ -183,7 +183,7 @@ func newPromise(name, sentence string, judge func(*checker)) Promise {
 // elect a leader (20 s: gossip retries failed members every few seconds, an election
 // takes one or two), attempts that their member forgot are declared lost, and waiting due
 // times are decided.
-func CalmBound(cfg orrery.ClusterConfig, p Params) time.Duration {
+func CalmBound(cfg job.ClusterConfig, p Params) time.Duration {
 	if p.Within > 0 {
 		return p.Within
 	}
@@ -194,7 +194,7 @@ func CalmBound(cfg orrery.ClusterConfig, p Params) time.Duration {
 // inProgressMargin returns how long before the end of a run required actions may still be in
 // progress in a calm cluster: a due time is not late before MisfireAfter, and lost frames
 // are sent again within a few heartbeats.
-func inProgressMargin(cfg orrery.ClusterConfig) time.Duration {
+func inProgressMargin(cfg job.ClusterConfig) time.Duration {
 	cfg = cfg.WithDefaults()
 	return cfg.MisfireAfter + 5*cfg.HeartbeatEvery
 }

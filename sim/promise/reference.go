@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // Reference holds histories against the reference scheduler. Package script has one for each scenario.
@@ -77,27 +77,27 @@ func timely(t *checker) {
 
 // share is the part of a promise that the reference scheduler judges.
 type share struct {
-	about    func(*execution) bool // selects the executions that it is about, among those with a version
-	recalled bool                  // the reference judges it for recalled ones too; else it needs a fallback
+	about    func(*executionFacts) bool // selects the executions that it is about, among those with a version
+	recalled bool                       // the reference judges it for recalled ones too; else it needs a fallback
 }
 
 // shares has them by the names of the promises. docs/dev/checkers.md says why the others have none.
 var shares = map[string]share{
-	"waits":      {about: func(x *execution) bool { return x.date != 0 }},
-	"backfilled": {about: (*execution).ofBackfill},
-	"heard":      {about: (*execution).elsewhere},
-	"mended":     {about: func(x *execution) bool { return x.repairs != nil }},
-	"paused":     {about: func(x *execution) bool { return x.version.def.PauseAfter > 0 }},
-	"no-overlap": {about: func(x *execution) bool { return x.reason == orrery.ReasonQueueFull }},
+	"waits":      {about: func(x *executionFacts) bool { return x.date != 0 }},
+	"backfilled": {about: (*executionFacts).ofBackfill},
+	"heard":      {about: (*executionFacts).elsewhere},
+	"mended":     {about: func(x *executionFacts) bool { return x.repairs != nil }},
+	"paused":     {about: func(x *executionFacts) bool { return x.version.def.PauseAfter > 0 }},
+	"no-overlap": {about: func(x *executionFacts) bool { return x.reason == execution.ReasonQueueFull }},
 
-	"foretold": {about: func(x *execution) bool { return x.version.def.FinishBy != "" }},
+	"foretold": {about: func(x *executionFacts) bool { return x.version.def.FinishBy != "" }},
 
-	"targets-respected": {about: func(x *execution) bool { return x.assigned && x.placement.Count() != 1 }},
+	"targets-respected": {about: func(x *executionFacts) bool { return x.assigned && x.placement.Count() != 1 }},
 
-	"handed":         {recalled: true, about: func(x *execution) bool { return len(x.version.def.Params) > 0 }},
-	"approved":       {recalled: true, about: func(x *execution) bool { return x.approval.happened() }},
-	"each-item-once": {recalled: true, about: (*execution).hasItems},
-	"items-go-on": {recalled: true, about: func(x *execution) bool {
+	"handed":         {recalled: true, about: func(x *executionFacts) bool { return len(x.version.def.Params) > 0 }},
+	"approved":       {recalled: true, about: func(x *executionFacts) bool { return x.approval.happened() }},
+	"each-item-once": {recalled: true, about: (*executionFacts).hasItems},
+	"items-go-on": {recalled: true, about: func(x *executionFacts) bool {
 		return followsItems(x.version.def, x.version.def.Each.From)
 	}},
 }
@@ -107,7 +107,7 @@ var shares = map[string]share{
 func (t *checker) askReference(name string) {
 	s, ok := shares[name]
 	if name == "booked" && t.earlier != nil { // its checker needs the earlier keys
-		s, ok = share{about: func(x *execution) bool { return x.cause == orrery.CauseBooking }}, true
+		s, ok = share{about: func(x *executionFacts) bool { return x.cause == execution.CauseBooking }}, true
 	}
 	if !ok {
 		return

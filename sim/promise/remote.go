@@ -5,7 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -22,10 +23,10 @@ type Disclosure struct {
 	Server, Worker string
 	Admission      uint64 // of the worker
 	Kind           DisclosureKind
-	Job            orrery.UID
-	Fence          orrery.Fence // of an attempt
-	Inquiry        bool         // it is for another incarnation, so the worker only says whether it has started it
-	Secrets        string       // the names of those whose values came with it: sorted, and separated by spaces
+	Job            job.UID
+	Fence          execution.Fence // of an attempt
+	Inquiry        bool            // it is for another incarnation, so the worker only says whether it has started it
+	Secrets        string          // the names of those whose values came with it: sorted, and separated by spaces
 }
 
 // DisclosureKind says what was sent, in the words of the evidence.
@@ -105,7 +106,7 @@ func (t *checker) checkDisclosures() {
 
 // hasNamed reports whether a job has named a member by some time. An execution keeps its version, so
 // earlier ones count.
-func (t *checker) hasNamed(j *job, m Member, by time.Duration) bool {
+func (t *checker) hasNamed(j *jobFacts, m Member, by time.Duration) bool {
 	return slices.ContainsFunc(j.versions, func(v *version) bool {
 		return v.at <= by &&
 			slices.ContainsFunc(t.ledger().catalogs, func(c *catalog) bool { return c.at <= by && c.names(v, m) })

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 )
 
 // secretChange is a secret from a commit on.
@@ -29,7 +29,7 @@ func (h *History) secretChanges() map[string][]secretChange {
 				continue
 			}
 			scopes[name] = cmp.Or(put.GetScope(), scopes[name])
-			if remove != nil || put.GetScope() == orrery.AllScopes {
+			if remove != nil || put.GetScope() == access.AllScopes {
 				delete(scopes, name)
 			}
 			all[name] = append(all[name], secretChange{c.At, put != nil, scopes[name]})

@@ -5,12 +5,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // uses returns how much of a resource an attempt of an execution takes.
-func (x *execution) uses(name string) int64 {
-	if name == orrery.ResourceSlots {
+func (x *executionFacts) uses(name string) int64 {
+	if name == placement.ResourceSlots {
 		return max(1, x.version.def.Uses[name])
 	}
 	return x.version.def.Uses[name]
@@ -18,9 +19,9 @@ func (x *execution) uses(name string) int64 {
 
 // has returns how much of a resource a member has.
 func (m Member) has(name string) int64 {
-	if name == orrery.ResourceSlots && m.Slots == 0 {
+	if name == placement.ResourceSlots && m.Slots == 0 {
 		return never
-	} else if name == orrery.ResourceSlots {
+	} else if name == placement.ResourceSlots {
 		return int64(m.Slots)
 	}
 	return m.Resources[name]
@@ -40,7 +41,7 @@ func (t *checker) suits(m Member, v *version, p point) bool {
 // the cluster had when any of their runs got it. A lost attempt that may finish no longer counts.
 func capacityRespected(t *checker) {
 	l := t.ledger()
-	if !slices.ContainsFunc(l.executions, func(x *execution) bool {
+	if !slices.ContainsFunc(l.executions, func(x *executionFacts) bool {
 		return x.version != nil && len(x.version.def.Uses) > 0
 	}) {
 		return
@@ -58,7 +59,7 @@ func capacityRespected(t *checker) {
 			capacity, ofCluster := l.catalogAt(a.assigned).capacities[name]
 			used := int64(0)
 			where := "the cluster"
-			counted := map[*execution]bool{}
+			counted := map[*executionFacts]bool{}
 			if !ofCluster {
 				capacity, where = t.member(p.Member).has(name), p.Member
 			}
@@ -84,7 +85,7 @@ func capacityRespected(t *checker) {
 // countedFor returns those of the running processes, p among them, whose use of a resource limits p. If p is its job's only
 // process on a member with spare slots, each job's slots there count once.
 func (t *checker) countedFor(p *Process, resource string, running []*Process) (counted []*Process) {
-	if resource != orrery.ResourceSlots || !t.member(p.Member).HasSpare {
+	if resource != placement.ResourceSlots || !t.member(p.Member).HasSpare {
 		return running
 	}
 	seen := map[string]bool{}
@@ -149,7 +150,7 @@ func inTurn(t *checker) {
 }
 
 // needsTheSame reports whether x could have started in the place of y, since it runs the same on the same members.
-func (t *checker) needsTheSame(x, y *execution) bool {
+func (t *checker) needsTheSame(x, y *executionFacts) bool {
 	if y.version != x.version || y.source().GetMember() != "" {
 		return false
 	}
@@ -158,7 +159,7 @@ func (t *checker) needsTheSame(x, y *execution) bool {
 }
 
 // homesOf returns the members that member_of ties an execution to, sorted; nil: it may run on any.
-func (t *checker) homesOf(x *execution) (homes []string) {
+func (t *checker) homesOf(x *executionFacts) (homes []string) {
 	if x.version.def.MemberOf == "" {
 		return nil
 	}
@@ -175,7 +176,7 @@ func (t *checker) homesOf(x *execution) (homes []string) {
 }
 
 // firstAssigned returns when an execution first got a member.
-func (x *execution) firstAssigned() (first point) {
+func (x *executionFacts) firstAssigned() (first point) {
 	for _, a := range slices.Concat(x.attempts, x.withdrawn) {
 		if a.assigned.before(first) {
 			first = a.assigned
@@ -185,7 +186,7 @@ func (x *execution) firstAssigned() (first point) {
 }
 
 // ahead reports whether x is served before y: backfills last, then by priority, then by age.
-func (x *execution) ahead(y *execution) bool {
+func (x *executionFacts) ahead(y *executionFacts) bool {
 	p, q := x.version.def.Priority, y.version.def.Priority
 	if x.ofBackfill() != y.ofBackfill() {
 		return y.ofBackfill()
@@ -197,7 +198,7 @@ func (x *execution) ahead(y *execution) bool {
 
 // competes reports whether y takes some of the only thing that x can lack: a resource of the cluster while a member has
 // room, or one of the only member that suits it.
-func (t *checker) competes(x, y *execution, p point) bool {
+func (t *checker) competes(x, y *executionFacts, p point) bool {
 	names := slices.Collect(maps.Keys(x.version.def.Uses))
 	homes := t.homesOf(x)
 	members := slices.DeleteFunc(slices.Clone(t.Members), func(m Member) bool {
@@ -210,13 +211,14 @@ func (t *checker) competes(x, y *execution, p point) bool {
 	if capacity, ofCluster := t.ledger().catalogAt(p).capacities[names[0]]; ofCluster {
 		return x.uses(names[0]) <= capacity && members[0].Slots == 0
 	}
-	return len(members) == 1 && slices.Contains(y.chosen, members[0].Name) && y.placement.Targets != orrery.TargetsAll
+	return len(members) == 1 && slices.Contains(y.chosen, members[0].Name) &&
+		y.placement.Targets != placement.TargetsAll
 }
 
 // lacksQuota reports whether the scope of an execution had used up its quota of runs, just before a point was decided.
-func (t *checker) lacksQuota(x *execution, p point) bool {
+func (t *checker) lacksQuota(x *executionFacts, p point) bool {
 	scope := x.version.def.Scope()
-	quota, limited := t.ledger().catalogAt(p).scopes[scope].Quotas[orrery.QuotaRuns]
+	quota, limited := t.ledger().catalogAt(p).scopes[scope].Quotas[access.QuotaRuns]
 	if !limited {
 		return false
 	}

@@ -3,7 +3,7 @@ package promise
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -17,7 +17,7 @@ const notificationCorrected = "corrected"
 
 // resumed takes back the loss of an attempt, and the end of its execution.
 func (r *reader) resumed(e *orrerypb.Event) {
-	if id := orrery.ExecutionID(e.GetExecution()); id <= r.former && !r.formerOpen[id] {
+	if id := execution.ID(e.GetExecution()); id <= r.former && !r.formerOpen[id] {
 		r.formerOpen[id] = true
 		r.formerReopened[e] = true
 		r.job(e).open++
@@ -31,7 +31,7 @@ func (r *reader) resumed(e *orrerypb.Event) {
 	a.asLost = &asLost
 	a.resumed = r.point
 	a.lost = point{}
-	a.outcome = orrery.OutcomeNone
+	a.outcome = execution.OutcomeNone
 	if a.x.closed.happened() {
 		r.reopen(a.x)
 	}
@@ -48,7 +48,7 @@ func (a *attempt) retried() *attempt {
 }
 
 // reopen makes an execution open again. What followed from its end refers to a copy from now on.
-func (r *reader) reopen(x *execution) {
+func (r *reader) reopen(x *executionFacts) {
 	former := *x
 	former.reopened = r.point
 	for i := range r.facts {
@@ -62,7 +62,7 @@ func (r *reader) reopen(x *execution) {
 	x.formerEnds = append(x.formerEnds, &former)
 	x.job.formerEnds = append(x.job.formerEnds, &former)
 	x.closed = point{}
-	x.outcome = orrery.OutcomeNone
+	x.outcome = execution.OutcomeNone
 	x.reason = ""
 	x.job.open++
 	r.openIn[x.root]++
@@ -72,29 +72,31 @@ func (r *reader) reopen(x *execution) {
 
 // newerOutcome returns, for an execution that has just ended again, the outcome of the newest later one that has
 // succeeded, has failed or was lost since the history was cleared.
-func (x *execution) newerOutcome() orrery.Outcome {
+func (x *executionFacts) newerOutcome() execution.Outcome {
 	if x.formerEnds == nil {
-		return orrery.OutcomeNone
+		return execution.OutcomeNone
 	}
 	for _, y := range slices.Backward(x.job.executions) {
 		kept := y.closed.seq > x.job.cleared.seq
-		if y.id > x.id && kept && (isFailure(y.outcome) || y.outcome == orrery.OutcomeSucceeded) {
+		if y.id > x.id && kept && (isFailure(y.outcome) || y.outcome == execution.OutcomeSucceeded) {
 			return y.outcome
 		}
 	}
-	return orrery.OutcomeNone
+	return execution.OutcomeNone
 }
 
 // outdated reports whether the end of an execution must not count as its job's latest.
-func (x *execution) outdated() bool {
-	return isFailure(x.newer) || (x.newer == orrery.OutcomeSucceeded && x.outcome != x.newer)
+func (x *executionFacts) outdated() bool {
+	return isFailure(x.newer) || (x.newer == execution.OutcomeSucceeded && x.outcome != x.newer)
 }
 
-func isFailure(o orrery.Outcome) bool { return o == orrery.OutcomeFailed || o == orrery.OutcomeLost }
+func isFailure(o execution.Outcome) bool {
+	return o == execution.OutcomeFailed || o == execution.OutcomeLost
+}
 
 // withFormerEnds returns the executions of a job, and a copy for each end that was taken back. The slice must not be
 // modified.
-func (j *job) withFormerEnds() []*execution {
+func (j *jobFacts) withFormerEnds() []*executionFacts {
 	if j.formerEnds == nil {
 		return j.executions
 	}
@@ -102,34 +104,36 @@ func (j *job) withFormerEnds() []*execution {
 }
 
 // gaveWay reports whether an execution has ended as a repair or a manual run that was withdrawn.
-func (x *execution) gaveWay() bool { return x.reason == orrery.ReasonResumed }
+func (x *executionFacts) gaveWay() bool { return x.reason == execution.ReasonResumed }
 
 // checkWithdrawn checks that a withdrawn repair has not run, and that its original was reopened at that moment.
 // For a manual run, a lost attempt for the same date must have succeeded at that moment.
-func (t *checker) checkWithdrawn(x *execution) {
+func (t *checker) checkWithdrawn(x *executionFacts) {
 	if x.repairs == nil && t.Opening != nil {
 		return // its original is not known
 	}
 	t.checks++
 	hasContinued := x.repairs != nil &&
-		slices.ContainsFunc(x.repairs.formerEnds, func(end *execution) bool { return end.reopened.at == x.closed.at })
-	if x.cause == orrery.CauseManual {
+		slices.ContainsFunc(
+			x.repairs.formerEnds, func(end *executionFacts) bool { return end.reopened.at == x.closed.at },
+		)
+	if x.cause == execution.CauseManual {
 		hasContinued = slices.ContainsFunc(x.job.executions, x.followsLateSuccessOf)
 	}
-	if !hasContinued || x.outcome != orrery.OutcomeSkipped || len(t.ledger().processes[x.id]) > 0 {
+	if !hasContinued || x.outcome != execution.OutcomeSkipped || len(t.ledger().processes[x.id]) > 0 {
 		t.violation(x.closed.at, "execution %d of %s was withdrawn at %s, but had run, or no original has continued",
 			x.id, x.job.name, moment(x.closed.at))
 	}
 }
 
 // followsLateSuccessOf reports whether x has ended just as a lost attempt of old was resumed, and old has succeeded.
-func (x *execution) followsLateSuccessOf(old *execution) bool {
+func (x *executionFacts) followsLateSuccessOf(old *executionFacts) bool {
 	isResumed := func(a *attempt) bool { return a.resumed.happened() && a.resumed.at == x.closed.at }
-	return old.day == x.day && old.outcome == orrery.OutcomeSucceeded && slices.ContainsFunc(old.attempts, isResumed)
+	return old.day == x.day && old.outcome == execution.OutcomeSucceeded && slices.ContainsFunc(old.attempts, isResumed)
 }
 
 // firstPermitted returns when the overlap policy first let an execution start, even if that was taken back.
-func (x *execution) firstPermitted() point {
+func (x *executionFacts) firstPermitted() point {
 	if len(x.formerTurns) > 0 {
 		return x.formerTurns[0].from
 	}
@@ -138,9 +142,9 @@ func (x *execution) firstPermitted() point {
 
 // checkReturn checks an attempt that stayed lost although its process went on, or succeeded. Its member must not have
 // got the retry or the repair, and must not have run it for long in a calm cluster. The promise timely judges results.
-func (t *checker) checkReturn(x *execution, a *attempt) {
+func (t *checker) checkReturn(x *executionFacts, a *attempt) {
 	p := t.ledger().processOf(a.id, a.fence)
-	if p == nil || a.cancelled || !a.lost.happened() || a.lostFor != orrery.ReasonSilent ||
+	if p == nil || a.cancelled || !a.lost.happened() || a.lostFor != execution.ReasonSilent ||
 		t.hasLied(a.member, t.End) || t.wasReplaced(a.member) || a.lost.at < t.raised(resumedFrom) {
 		return
 	}
@@ -169,7 +173,7 @@ func (t *checker) checkReturn(x *execution, a *attempt) {
 }
 
 // checkEndsBeforeRepair checks that the member of a lost, exclusive process has started no repair beside it.
-func (t *checker) checkEndsBeforeRepair(x *execution, lost *Process) {
+func (t *checker) checkEndsBeforeRepair(x *executionFacts, lost *Process) {
 	for repair := x.repair(); repair != nil; repair = repair.repair() {
 		for _, p := range t.ledger().processes[repair.id] {
 			if p.Member == lost.Member && p.Started < lost.until() {
@@ -187,8 +191,8 @@ func (t *checker) wasReplaced(member string) bool {
 }
 
 // repair returns the repair of an execution that was not withdrawn, or nil.
-func (x *execution) repair() *execution {
-	if i := slices.IndexFunc(x.job.executions, func(y *execution) bool { return y.repairs == x && !y.gaveWay() }); i >= 0 {
+func (x *executionFacts) repair() *executionFacts {
+	if i := slices.IndexFunc(x.job.executions, func(y *executionFacts) bool { return y.repairs == x && !y.gaveWay() }); i >= 0 {
 		return x.job.executions[i]
 	}
 	return nil
@@ -197,10 +201,11 @@ func (x *execution) repair() *execution {
 // mayBeFinal reports whether anything but another attempt may have made the losses of an execution final: a
 // cancellation, a repair that has ended without one or may be for other slots too, or that the state no longer has the
 // execution or its version.
-func (t *checker) mayBeFinal(x *execution) bool {
+func (t *checker) mayBeFinal(x *executionFacts) bool {
 	const versionsKept = 20
 	current := x.job.current()
-	stopped := x.cancelled.happened() || x.outcome == orrery.OutcomeCancelled || x.reason == orrery.ReasonDeadline ||
+	stopped := x.cancelled.happened() || x.outcome == execution.OutcomeCancelled ||
+		x.reason == execution.ReasonDeadline ||
 		(x.ofBackfill() && x.backfill.stopped.happened())
 	repair := x.repair()
 	repaired := repair != nil &&

@@ -6,7 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -32,7 +34,7 @@ func retriesBounded(t *checker) {
 	}
 }
 
-func (t *checker) checkRetry(x *execution, a *attempt) {
+func (t *checker) checkRetry(x *executionFacts, a *attempt) {
 	fail := func(format string, args ...any) {
 		args = append([]any{a.id, x.job.name, moment(a.assigned.at)}, args...)
 		t.violation(a.assigned.at, "attempt %v of %s was assigned at %s, "+format, args...)
@@ -77,8 +79,8 @@ func (t *checker) givenUp(a *attempt) bool {
 // checkLostAfter checks that an attempt is not declared lost too early because its member is
 // silent. The member had been heard from shortly before the assignment, so most of the
 // silence must come after it; half of it is allowed for messages in transit.
-func (t *checker) checkLostAfter(x *execution, a *attempt) {
-	if !a.lost.happened() || a.lostFor != orrery.ReasonSilent || a.lost.term != a.assigned.term {
+func (t *checker) checkLostAfter(x *executionFacts, a *attempt) {
+	if !a.lost.happened() || a.lostFor != execution.ReasonSilent || a.lost.term != a.assigned.term {
 		return
 	}
 	lostAfter := t.shortestWaits(a.assigned, a.lost).LostAfter
@@ -97,7 +99,7 @@ func (t *checker) checkLostAfter(x *execution, a *attempt) {
 // After a change of leader, the clocks may differ, and the cluster's time may have been set;
 // so either the stamps or the real time must show the back-off, within the normal
 // difference of clocks.
-func (t *checker) checkSpacing(former, a *attempt, retry orrery.Retry, fail func(string, ...any)) {
+func (t *checker) checkSpacing(former, a *attempt, retry job.Retry, fail func(string, ...any)) {
 	delay := retry.Delay(former.id.N, uint64(a.x.id)<<16|uint64(a.id.Slot))
 	since := cmp.Or(former.firstLost, former.over()) // the back-off after a loss continues
 	spacing, tolerance := time.Duration(a.assigned.stamp-since.stamp), time.Duration(0)
@@ -115,17 +117,17 @@ func (t *checker) checkSpacing(former, a *attempt, retry orrery.Retry, fail func
 	}
 }
 
-func outcomeText(o orrery.Outcome) string {
+func outcomeText(o execution.Outcome) string {
 	switch o {
-	case orrery.OutcomeSucceeded:
+	case execution.OutcomeSucceeded:
 		return "succeeded"
-	case orrery.OutcomeFailed:
+	case execution.OutcomeFailed:
 		return "failed"
-	case orrery.OutcomeLost:
+	case execution.OutcomeLost:
 		return "been lost"
-	case orrery.OutcomeCancelled:
+	case execution.OutcomeCancelled:
 		return "been cancelled"
-	case orrery.OutcomeSkipped:
+	case execution.OutcomeSkipped:
 		return "been skipped"
 	}
 	return "not ended"
@@ -167,7 +169,7 @@ func (h *History) raised(version uint64) time.Duration {
 
 // check checks what follows an attempt. The promise timely does that for runs that may wait for resources or be held
 // between items.
-func (w stallCheck) check(x *execution, a *attempt) {
+func (w stallCheck) check(x *executionFacts, a *attempt) {
 	over := a.over()
 	if !over.happened() || over.at < w.from || w.next(x, over) {
 		return
@@ -186,7 +188,7 @@ func (w stallCheck) check(x *execution, a *attempt) {
 		return
 	}
 	if w.tied(x) && slices.ContainsFunc(slices.Concat(x.attempts, x.withdrawn), func(b *attempt) bool {
-		return b.outcome != orrery.OutcomeSucceeded &&
+		return b.outcome != execution.OutcomeSucceeded &&
 			w.pausedBetween(w.member(b.member).coveredBy, over.at, late) != nil
 	}) {
 		return // a part waits for the end of its member's pause
@@ -207,10 +209,10 @@ func (s spans) calm(from, length time.Duration) time.Duration {
 
 // next reports whether another attempt was in progress when one ended. Waiting for a slot on its member counts,
 // even if the attempt is withdrawn later.
-func (w stallCheck) next(x *execution, over point) bool {
+func (w stallCheck) next(x *executionFacts, over point) bool {
 	slots := func(job string) int {
 		if v := w.ledger().named(job, over); v != nil {
-			return int(v.def.Uses[orrery.ResourceSlots])
+			return int(v.def.Uses[placement.ResourceSlots])
 		}
 		return 0
 	}
@@ -223,12 +225,12 @@ func (w stallCheck) next(x *execution, over point) bool {
 }
 
 // tied reports whether each part of an execution may run on one member only.
-func (w stallCheck) tied(x *execution) bool {
-	return x.pinned || x.cause == orrery.CauseBoot || x.placement.Targets == orrery.TargetsAll
+func (w stallCheck) tied(x *executionFacts) bool {
+	return x.pinned || x.cause == execution.CauseBoot || x.placement.Targets == placement.TargetsAll
 }
 
 // free reports whether a matching member had a free slot throughout a period.
-func (w stallCheck) free(x *execution, from, to time.Duration) bool {
+func (w stallCheck) free(x *executionFacts, from, to time.Duration) bool {
 	where := x.placement
 	return slices.ContainsFunc(w.Members, func(m Member) bool {
 		hits := w.excusedPeriods(func(f *Fault) bool {
@@ -247,9 +249,9 @@ const abandonedFrom = 9
 // mayRetry reports whether the job's retry and on_lost policies allow a retry of the given attempt, which has ended.
 func (t *checker) mayRetry(a *attempt) bool {
 	def := a.x.version.def
-	isAbandoned := def.OnLost == orrery.OnLostWait && a.lostFor == orrery.ReasonShutdown &&
+	isAbandoned := def.OnLost == job.OnLostWait && a.lostFor == execution.ReasonShutdown &&
 		a.lost.at >= t.raised(abandonedFrom)
-	if a.outcome == orrery.OutcomeLost && (def.OnLost == orrery.OnLostFail || isAbandoned) {
+	if a.outcome == execution.OutcomeLost && (def.OnLost == job.OnLostFail || isAbandoned) {
 		return false
 	}
 	return def.Retry.Again(a.id.N, a.outcome)

@@ -4,7 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -15,7 +16,7 @@ import (
 // twice or decided under two versions shows up as a head that does not follow from the
 // previous one, whatever the schedules are.
 func revisionAtomic(t *checker) {
-	w := &revisions{checker: t, jobs: map[orrery.UID]*jobHead{}}
+	w := &revisions{checker: t, jobs: map[job.UID]*jobHead{}}
 	w.begin()
 	for i := range t.Commits {
 		c := &t.Commits[i]
@@ -38,7 +39,7 @@ func revisionAtomic(t *checker) {
 // revisions has the heads of all jobs at a point of the log.
 type revisions struct {
 	*checker
-	jobs  map[orrery.UID]*jobHead
+	jobs  map[job.UID]*jobHead
 	bases map[headKey][]uint64 // for the current commit: the versions for which its commands decide
 }
 
@@ -55,7 +56,7 @@ type jobHead struct {
 
 // headKey is a head decided by a command.
 type headKey struct {
-	uid orrery.UID
+	uid job.UID
 	due int64
 }
 
@@ -68,7 +69,7 @@ func basesOf(c *Commit) map[headKey][]uint64 {
 			if bases == nil {
 				bases = map[headKey][]uint64{}
 			}
-			at := headKey{orrery.UID(uid), d.GetDueNs()}
+			at := headKey{job.UID(uid), d.GetDueNs()}
 			bases[at] = append(bases[at], version)
 		}
 	}
@@ -104,21 +105,24 @@ func (w *revisions) event(c *Commit, e *orrerypb.Event) {
 	case store.EventJobPut, store.EventJobEnabled, store.EventJobDisabled, store.EventJobDeleted:
 		w.written(c, e)
 	case store.EventJobOver:
-		if j := w.jobs[orrery.UID(e.GetUid())]; j != nil {
+		if j := w.jobs[job.UID(e.GetUid())]; j != nil {
 			j.disabled = true
 			j.head = 0
 		}
 	case store.EventDecided:
 		w.decided(c, e)
 	case store.EventDueMoved, store.EventDueAgain:
-		if j := w.jobs[orrery.UID(e.GetUid())]; j != nil {
+		if j := w.jobs[job.UID(e.GetUid())]; j != nil {
 			j.head = e.GetNextNs()
 			if j.head != 0 && j.head <= j.latest { // decided by a clock that was ahead
 				j.latest = e.GetAtNs()
 			}
 		}
 	case store.EventExecutionCreated:
-		if cause := orrery.CauseKind(e.GetCause()); cause == orrery.CauseScheduled || cause == orrery.CauseCatchUp {
+		if cause := execution.CauseKind(
+			e.GetCause(),
+		); cause == execution.CauseScheduled ||
+			cause == execution.CauseCatchUp {
 			w.fired(c, e)
 		}
 	}
@@ -128,14 +132,14 @@ func (w *revisions) event(c *Commit, e *orrerypb.Event) {
 // version that the write replaces.
 func (w *revisions) written(c *Commit, e *orrerypb.Event) {
 	w.checks++
-	j := w.jobs[orrery.UID(e.GetUid())]
+	j := w.jobs[job.UID(e.GetUid())]
 	switch {
 	case j == nil:
 		j = &jobHead{}
-		w.jobs[orrery.UID(e.GetUid())] = j
+		w.jobs[job.UID(e.GetUid())] = j
 	case j.gone:
 		w.violation(c.At, "%s was written at %s; it was deleted at %s", e.GetJob(), moment(c.At), moment(j.deleted))
-	case e.GetReason() == string(orrery.ReasonOver): // it is no longer due once it has succeeded
+	case e.GetReason() == string(execution.ReasonOver): // it is no longer due once it has succeeded
 	case j.head == e.GetNextNs() && len(w.ledger().catalogs) > 1: // every-due-decided-once checks that it is in a pause
 	case j.head == e.GetNextNs() && w.isWrittenInPause(e): // likewise, and that the due time is decided afterwards
 	case w.isRewrite(e) && (e.GetNextNs() == j.head || e.GetNextNs() == 0): // it keeps the head, or disables the job
@@ -157,7 +161,7 @@ func (w *revisions) written(c *Commit, e *orrerypb.Event) {
 	j.version = e.GetVersion()
 	j.head = e.GetNextNs()
 	j.disabled = e.GetKind() == store.EventJobDisabled || (e.GetKind() == store.EventJobPut && w.putDisabled(c, e))
-	if v := w.ledger().byUID[orrery.UID(e.GetUid())].version(j.version); v != nil && v.overtakes {
+	if v := w.ledger().byUID[job.UID(e.GetUid())].version(j.version); v != nil && v.overtakes {
 		j.latest = v.stamp
 	}
 	if j.head != 0 && (j.head <= j.latest || j.disabled) {
@@ -168,13 +172,13 @@ func (w *revisions) written(c *Commit, e *orrerypb.Event) {
 
 // isWrittenInPause reports whether an event has written a version of a job while the whole scheduler was paused.
 func (h *History) isWrittenInPause(e *orrerypb.Event) bool {
-	v := h.ledger().byUID[orrery.UID(e.GetUid())].version(e.GetVersion())
+	v := h.ledger().byUID[job.UID(e.GetUid())].version(e.GetVersion())
 	return v != nil && h.ledger().schedulerPausedAt(v.point)
 }
 
 // isRewrite reports whether a rename or a detach has caused an event.
 func (h *History) isRewrite(e *orrerypb.Event) bool {
-	j := h.ledger().byUID[orrery.UID(e.GetUid())]
+	j := h.ledger().byUID[job.UID(e.GetUid())]
 	return e.GetKind() == store.EventJobPut &&
 		slices.ContainsFunc(j.versions, func(v *version) bool { return v.rewritten && v.number == e.GetVersion() })
 }
@@ -194,7 +198,7 @@ func (w *revisions) putDisabled(c *Commit, e *orrerypb.Event) bool {
 // decided checks one step of a head.
 func (w *revisions) decided(c *Commit, e *orrerypb.Event) {
 	w.checks++
-	j := w.jobs[orrery.UID(e.GetUid())]
+	j := w.jobs[job.UID(e.GetUid())]
 	due := moment(w.wall(e.GetDueNs()))
 	switch {
 	case j == nil:
@@ -222,7 +226,7 @@ func (w *revisions) decided(c *Commit, e *orrerypb.Event) {
 
 // checkBase checks that a command for the current version is behind a decision.
 func (w *revisions) checkBase(c *Commit, e *orrerypb.Event, j *jobHead) {
-	bases := w.bases[headKey{orrery.UID(e.GetUid()), e.GetDueNs()}]
+	bases := w.bases[headKey{job.UID(e.GetUid()), e.GetDueNs()}]
 	if slices.Contains(bases, j.version) {
 		return
 	}
@@ -234,7 +238,7 @@ func (w *revisions) checkBase(c *Commit, e *orrerypb.Event, j *jobHead) {
 
 // fired checks the version of an execution, and that nothing is fired twice.
 func (w *revisions) fired(c *Commit, e *orrerypb.Event) {
-	j := w.jobs[orrery.UID(e.GetUid())]
+	j := w.jobs[job.UID(e.GetUid())]
 	if j == nil {
 		return // the decision reports it
 	}

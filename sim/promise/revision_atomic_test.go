@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -124,7 +124,7 @@ func TestRevisionAtomic(t *testing.T) {
 		}, checks: 5},
 		"other jobs are not checked": {setup: func(m *model) {
 			of(store.EventJobPut, 2, func(e *orrerypb.Event) { e.NextNs = at(20 * s) })(m)
-			m.with(orrery.Job{Name: "other", Schedule: "@every 7s", Executor: "shell"}, 140*s)
+			m.with(job.Job{Name: "other", Schedule: "@every 7s", Executor: "shell"}, 140*s)
 		}, params: Params{Jobs: []string{"other"}}, checks: 2},
 		"a decision without a check": {setup: func(m *model) {
 			m.state.Mutate("fire-without-check")

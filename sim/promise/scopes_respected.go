@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 )
 
 // scopesRespected checks that no attempt is placed on a member that its scope forbids, and that no process runs there,
@@ -107,7 +107,7 @@ func (c *catalog) ownerOf(v *version, m Member, user string) string {
 func (c *catalog) userOf(v *version) string {
 	users := c.scopes[v.def.Scope()].RunAs
 	switch su := v.def.ExecutorConfig["su"]; {
-	case len(users) == 0 || users[0] == orrery.AnyUser:
+	case len(users) == 0 || users[0] == access.AnyUser:
 		return ""
 	case slices.Contains(users, su):
 		return su

@@ -5,7 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // Summary is the verdicts of a run for people. Each verdict is in Broken, Demanded, Others or Idle, or else it
@@ -208,7 +209,7 @@ func retriesMade(t *checker) string {
 func itemsRun(t *checker) string {
 	n := countOf(t.Processes, func(p *Process) bool {
 		a := t.ledger().assignmentOf(p)
-		return a != nil && a.x.hasItems() && a.outcome == orrery.OutcomeSucceeded && t.covers(p.Job)
+		return a != nil && a.x.hasItems() && a.outcome == execution.OutcomeSucceeded && t.covers(p.Job)
 	})
 	return amount(n,
 		"item succeeded only once, with its own value",
@@ -238,7 +239,7 @@ func resultsRecorded(t *checker) string {
 func writesConfirmed(t *checker) string {
 	n := countOf(t.Requests, func(r *Request) bool {
 		return isWrite(r.Request) && r.Response != nil && r.Answered >= 0 &&
-			orrery.Code(r.Response.GetAnswer().GetCode()) == ""
+			check.Code(r.Response.GetAnswer().GetCode()) == ""
 	})
 	return amount(n,
 		"confirmed write was neither lost nor applied twice",

@@ -6,7 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/sim/internal/oracle"
 )
@@ -37,11 +38,13 @@ func (o *timetable) next(after int64) int64 {
 }
 
 // dateFor returns the date of a run that is due at a stamp.
-func (o *timetable) dateFor(stamp int64) orrery.Date { return orrery.Date(unixDate + o.DateFor(stamp)) }
+func (o *timetable) dateFor(stamp int64) schedule.Date {
+	return schedule.Date(unixDate + o.DateFor(stamp))
+}
 
 // newTimetable reads the schedule of a job that was created at a time. c may be nil.
 func newTimetable(
-	def orrery.Job, cfg orrery.ClusterConfig, c *calendars, created time.Time, reach int64,
+	def job.Job, cfg job.ClusterConfig, c *calendars, created time.Time, reach int64,
 ) (*timetable, error) {
 	dates := cmp.Or(c, &calendars{}).dates
 	spec := oracle.Spec{
@@ -50,15 +53,15 @@ func newTimetable(
 		Dkron: followsDkron(def, cfg),
 		Zone:  cmp.Or(def.Timezone, cfg.Zone),
 		DST: oracle.DST{
-			SkipGap:    def.DST.Gap == orrery.GapSkip,
-			RepeatLast: def.DST.Repeat == orrery.RepeatLast,
-			RepeatBoth: def.DST.Repeat == orrery.RepeatBoth,
+			SkipGap:    def.DST.Gap == schedule.GapSkip,
+			RepeatLast: def.DST.Repeat == schedule.RepeatLast,
+			RepeatBoth: def.DST.Repeat == schedule.RepeatBoth,
 		},
 		Days: oracle.Days{
 			Only:        oracle.Entries(def.Days.Only, dates),
 			Except:      oracle.Entries(def.Days.Except, dates),
-			Shift:       map[orrery.ForDate]int64{orrery.ForPrevious: -1, orrery.ForNext: 1}[def.ForDate],
-			Instead:     map[orrery.Instead]int64{orrery.InsteadPrevious: -1, orrery.InsteadNext: 1}[def.Days.Instead],
+			Shift:       map[schedule.ForDate]int64{schedule.ForPrevious: -1, schedule.ForNext: 1}[def.ForDate],
+			Instead:     map[schedule.Instead]int64{schedule.InsteadPrevious: -1, schedule.InsteadNext: 1}[def.Days.Instead],
 			Rules:       int(def.Rules),
 			FormerRules: int(def.Former.Rules),
 			FormerUntil: int64(def.Former.Until) - unixDate,
@@ -68,7 +71,7 @@ func newTimetable(
 		Created: unixNanos(created),
 		Reach:   reach,
 	}
-	schedule, err := oracle.Read(spec, orrery.LoadZone)
+	schedule, err := oracle.Read(spec, schedule.LoadZone)
 	if err != nil {
 		return nil, err
 	}
@@ -81,7 +84,7 @@ type timetableKey struct {
 	schedule, zone string
 	name           string // only for ~, which draws from it
 	dkron          bool
-	dst            orrery.DST
+	dst            schedule.DST
 	from, until    int64
 	created, reach int64  // only for @every, which counts from then
 	days           string // with for_date
@@ -97,7 +100,7 @@ func (l *ledger) timetableOf(v *version) (*timetable, error) {
 		from:     unixNanos(v.def.StartsAt),
 		until:    unixNanos(v.def.ExpiresAt),
 	}
-	if !v.def.Days.IsZero() || v.def.ForDate != orrery.ForSame {
+	if !v.def.Days.IsZero() || v.def.ForDate != schedule.ForSame {
 		key.days = fmt.Sprint(v.def.Days, v.def.ForDate, v.def.Rules, v.def.Former)
 		key.calendars = v.calendars
 	}

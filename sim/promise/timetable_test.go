@@ -8,7 +8,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // TestOracleOnKnownTimes compares the oracle with known due times, in local time.
@@ -16,22 +17,22 @@ func TestOracleOnKnownTimes(t *testing.T) {
 	berlin := "Europe/Berlin"
 	newYork := "America/New_York"
 	lordHowe := "Australia/Lord_Howe"
-	skip := orrery.DST{Gap: orrery.GapSkip}
-	last := orrery.DST{Repeat: orrery.RepeatLast}
-	both := orrery.DST{Repeat: orrery.RepeatBoth}
+	skip := schedule.DST{Gap: schedule.GapSkip}
+	last := schedule.DST{Repeat: schedule.RepeatLast}
+	both := schedule.DST{Repeat: schedule.RepeatBoth}
 	cases := map[string]struct {
 		zone, schedule string
-		dst            orrery.DST
+		dst            schedule.DST
 		after          string // RFC 3339
 		want           string
 	}{
 		"a gap is passed at its end": {
-			berlin, "0 30 2 * * *", orrery.DST{}, "2026-03-28T12:00:00Z", "03-29T03:00:00+02:00 03-30T02:30:00+02:00",
+			berlin, "0 30 2 * * *", schedule.DST{}, "2026-03-28T12:00:00Z", "03-29T03:00:00+02:00 03-30T02:30:00+02:00",
 		},
 		"several in a gap become one": {
 			berlin,
 			"0 0,15,30 2 * * *",
-			orrery.DST{},
+			schedule.DST{},
 			"2026-03-28T12:00:00Z",
 			"03-29T03:00:00+02:00 03-30T02:00:00+02:00",
 		},
@@ -41,12 +42,12 @@ func TestOracleOnKnownTimes(t *testing.T) {
 		"an interval has no time in a gap": {
 			berlin,
 			"0 */30 * * * *",
-			orrery.DST{},
+			schedule.DST{},
 			"2026-03-29T00:29:59Z",
 			"03-29T01:30:00+01:00 03-29T03:00:00+02:00 03-29T03:30:00+02:00",
 		},
 		"a repeated hour, the first time": {
-			berlin, "0 30 2 * * *", orrery.DST{}, "2026-10-24T12:00:00Z", "10-25T02:30:00+02:00 10-26T02:30:00+01:00",
+			berlin, "0 30 2 * * *", schedule.DST{}, "2026-10-24T12:00:00Z", "10-25T02:30:00+02:00 10-26T02:30:00+01:00",
 		},
 		"a repeated hour, the last time": {
 			berlin, "0 30 2 * * *", last, "2026-10-24T12:00:00Z", "10-25T02:30:00+01:00 10-26T02:30:00+01:00",
@@ -59,16 +60,20 @@ func TestOracleOnKnownTimes(t *testing.T) {
 			"10-25T02:30:00+02:00 10-25T02:30:00+01:00 10-26T02:30:00+01:00",
 		},
 		"an interval runs through both": {
-			berlin, "0 0 * * * *", orrery.DST{}, "2026-10-25T00:00:00Z", "10-25T02:00:00+01:00 10-25T03:00:00+01:00",
+			berlin, "0 0 * * * *", schedule.DST{}, "2026-10-25T00:00:00Z", "10-25T02:00:00+01:00 10-25T03:00:00+01:00",
 		},
 		"New York, a gap": {
-			newYork, "0 30 2 * * *", orrery.DST{}, "2026-03-07T20:00:00Z", "03-08T03:00:00-04:00 03-09T02:30:00-04:00",
+			newYork,
+			"0 30 2 * * *", schedule.DST{}, "2026-03-07T20:00:00Z",
+			"03-08T03:00:00-04:00 03-09T02:30:00-04:00",
 		},
 		"New York, a repeated hour": {
 			newYork, "30 1 * * *", last, "2026-10-31T20:00:00Z", "11-01T01:30:00-05:00 11-02T01:30:00-05:00",
 		},
 		"Lord Howe shifts by half an hour": {
-			lordHowe, "0 15 2 * * *", orrery.DST{}, "2026-10-03T00:00:00Z", "10-04T02:30:00+11:00 10-05T02:15:00+11:00",
+			lordHowe,
+			"0 15 2 * * *", schedule.DST{}, "2026-10-03T00:00:00Z",
+			"10-04T02:30:00+11:00 10-05T02:15:00+11:00",
 		},
 		"Lord Howe shifts back by half an hour": {
 			lordHowe,
@@ -80,108 +85,110 @@ func TestOracleOnKnownTimes(t *testing.T) {
 		"Kathmandu lost a quarter in 1986": {
 			"Asia/Kathmandu",
 			"0 10 0 * * *",
-			orrery.DST{},
+			schedule.DST{},
 			"1985-12-30T20:00:00Z",
 			"01-01T00:15:00+05:45 01-02T00:10:00+05:45",
 		},
 		"New York had its own time till 1883": {
 			newYork,
 			"0 0 12 18 11 *",
-			orrery.DST{},
+			schedule.DST{},
 			"1883-01-01T00:00:00Z",
 			"11-18T12:00:00-04:56 11-18T12:00:00-05:00",
 		},
 		"Apia had no 30 December 2011": {
 			"Pacific/Apia",
 			"0 0 12 30 12 *",
-			orrery.DST{},
+			schedule.DST{},
 			"2011-12-01T00:00:00Z",
 			"12-31T00:00:00+14:00 12-30T12:00:00+14:00",
 		},
 		"Cairo has no midnight in April": {
 			"Africa/Cairo",
 			"0 0 * * *",
-			orrery.DST{},
+			schedule.DST{},
 			"2026-04-23T12:00:00Z",
 			"04-24T01:00:00+03:00 04-25T00:00:00+03:00",
 		},
 		"29 February": {
-			"UTC", "0 0 29 2 *", orrery.DST{}, "2026-01-01T00:00:00Z", "02-29T00:00:00Z 02-29T00:00:00Z",
+			"UTC", "0 0 29 2 *", schedule.DST{}, "2026-01-01T00:00:00Z", "02-29T00:00:00Z 02-29T00:00:00Z",
 		},
 		"the last day of a month": {
-			"UTC", "0 0 L * *", orrery.DST{}, "2026-01-15T00:00:00Z", "01-31T00:00:00Z 02-28T00:00:00Z 03-31T00:00:00Z",
+			"UTC",
+			"0 0 L * *", schedule.DST{}, "2026-01-15T00:00:00Z",
+			"01-31T00:00:00Z 02-28T00:00:00Z 03-31T00:00:00Z",
 		},
 		"31st, or Fridays": {
 			"UTC",
 			"0 0 31 * FRI",
-			orrery.DST{},
+			schedule.DST{},
 			"2026-01-23T00:00:00Z",
 			"01-30T00:00:00Z 01-31T00:00:00Z 02-06T00:00:00Z",
 		},
 		"the second Monday": {
-			"UTC", "0 0 * * MON#2", orrery.DST{}, "2026-01-01T00:00:00Z", "01-12T00:00:00Z 02-09T00:00:00Z",
+			"UTC", "0 0 * * MON#2", schedule.DST{}, "2026-01-01T00:00:00Z", "01-12T00:00:00Z 02-09T00:00:00Z",
 		},
 		"the workday next to the 15th": {
 			"UTC",
 			"0 0 15W * *",
-			orrery.DST{},
+			schedule.DST{},
 			"2026-02-01T00:00:00Z",
 			"02-16T00:00:00Z 03-16T00:00:00Z 04-15T00:00:00Z",
 		},
 		"a zone in the schedule": {
-			"", "CRON_TZ=Europe/Berlin 0 30 2 * * *", orrery.DST{}, "2026-03-28T12:00:00Z", "03-29T01:00:00Z",
+			"", "CRON_TZ=Europe/Berlin 0 30 2 * * *", schedule.DST{}, "2026-03-28T12:00:00Z", "03-29T01:00:00Z",
 		},
 		"every hour and a half": {
-			"UTC", "@every 90m", orrery.DST{}, "2026-01-05T00:00:10Z", "01-05T01:30:00Z 01-05T03:00:00Z",
+			"UTC", "@every 90m", schedule.DST{}, "2026-01-05T00:00:10Z", "01-05T01:30:00Z 01-05T03:00:00Z",
 		},
 		"once": {
-			berlin, "@at 2026-02-03T04:05:06+02:00", orrery.DST{}, "2026-01-05T00:00:10Z", "02-03T03:05:06+01:00",
+			berlin, "@at 2026-02-03T04:05:06+02:00", schedule.DST{}, "2026-01-05T00:00:10Z", "02-03T03:05:06+01:00",
 		},
 		"a step that begins with a star, as cron": {
 			"UTC",
 			"0 0 */2 * 3",
-			orrery.DST{},
+			schedule.DST{},
 			"2026-01-01T00:00:00Z",
 			"01-07T00:00:00Z 01-21T00:00:00Z 02-11T00:00:00Z",
 		},
 		"a step that begins with a star, as Dkron": {
 			"UTC",
 			"0 0 0 */2 * 3",
-			orrery.DST{},
+			schedule.DST{},
 			"2026-01-05T00:00:00Z",
 			"01-07T00:00:00Z 01-09T00:00:00Z 01-11T00:00:00Z 01-13T00:00:00Z 01-14T00:00:00Z",
 		},
 		"every second Friday": {
 			berlin,
 			"@every 2w from 2026-03-13T17:00",
-			orrery.DST{},
+			schedule.DST{},
 			"2026-03-01T00:00:00Z",
 			"03-13T17:00:00+01:00 03-27T17:00:00+01:00 04-10T17:00:00+02:00",
 		},
 		"every third night, in a gap": {
 			berlin,
 			"@every 3d from 2026-03-26T02:30",
-			orrery.DST{},
+			schedule.DST{},
 			"2026-03-26T02:00:00Z",
 			"03-29T03:00:00+02:00 04-01T02:30:00+02:00",
 		},
 		"a list": {
 			berlin,
 			"0 17 * * FRI; @every 2h\n@at 2026-01-09T17:30:00Z;0 16 * * *",
-			orrery.DST{},
+			schedule.DST{},
 			"2026-01-09T14:00:00Z",
 			"01-09T16:00:00+01:00 01-09T17:00:00+01:00 01-09T18:30:00+01:00 01-09T19:00:00+01:00 01-09T21:00:00+01:00",
 		},
 		"once, and past": {
-			"UTC", "@at 2026-01-01T00:00:00Z", orrery.DST{}, "2026-01-05T00:00:10Z", "",
+			"UTC", "@at 2026-01-01T00:00:00Z", schedule.DST{}, "2026-01-05T00:00:10Z", "",
 		},
-		"never by itself": {"UTC", "@manually", orrery.DST{}, "2026-01-05T00:00:10Z", ""},
-		"by no clock":     {"UTC", "@reboot", orrery.DST{}, "2026-01-05T00:00:10Z", ""},
+		"never by itself": {"UTC", "@manually", schedule.DST{}, "2026-01-05T00:00:10Z", ""},
+		"by no clock":     {"UTC", "@reboot", schedule.DST{}, "2026-01-05T00:00:10Z", ""},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			o, err := newTimetable(
-				orrery.Job{Schedule: c.schedule, Timezone: c.zone, DST: c.dst}, orrery.ClusterConfig{}, nil, epoch, 0,
+				job.Job{Schedule: c.schedule, Timezone: c.zone, DST: c.dst}, job.ClusterConfig{}, nil, epoch, 0,
 			)
 			if err != nil {
 				t.Fatal(err)
@@ -190,7 +197,7 @@ func TestOracleOnKnownTimes(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			zone, err := orrery.LoadZone(c.zone)
+			zone, err := schedule.LoadZone(c.zone)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -219,7 +226,7 @@ func TestOracleRefuses(t *testing.T) {
 		"0 0 L-x * *":                    "days before the last",
 		"0 0 * * MON#6":                  "count of weeks",
 	} {
-		_, err := newTimetable(orrery.Job{Schedule: schedule}, orrery.ClusterConfig{}, nil, epoch, 0)
+		_, err := newTimetable(job.Job{Schedule: schedule}, job.ClusterConfig{}, nil, epoch, 0)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want an error with %q", schedule, err, want)
 		}
@@ -328,7 +335,7 @@ func TestOracleAgainstTheScheduler(t *testing.T) {
 	compared := 0
 	rapid.Check(t, func(t *rapid.T) {
 		zone := rapid.SampledFrom(zones).Draw(t, "zone")
-		location, err := orrery.LoadZone(zone)
+		location, err := schedule.LoadZone(zone)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -338,11 +345,11 @@ func TestOracleAgainstTheScheduler(t *testing.T) {
 		).Draw(t, "after")
 		_, turned := time.Unix(begin, 0).In(location).ZoneBounds()
 		for range 10 {
-			job := orrery.Job{
+			job := job.Job{
 				Name: rapid.StringMatching("[a-z]{1,8}").Draw(t, "name"), Timezone: zone,
-				DST: orrery.DST{
-					Gap:    orrery.GapRule(rapid.IntRange(0, 1).Draw(t, "gap")),
-					Repeat: orrery.RepeatRule(rapid.IntRange(0, 2).Draw(t, "repeat")),
+				DST: schedule.DST{
+					Gap:    schedule.GapRule(rapid.IntRange(0, 1).Draw(t, "gap")),
+					Repeat: schedule.RepeatRule(rapid.IntRange(0, 2).Draw(t, "repeat")),
 				},
 			}
 			after := begin
@@ -367,15 +374,15 @@ func TestOracleAgainstTheScheduler(t *testing.T) {
 }
 
 // sameDues compares some due times of a job after a moment, and counts them.
-func sameDues(t *rapid.T, job orrery.Job, at time.Time) (compared int) {
+func sameDues(t *rapid.T, j job.Job, at time.Time) (compared int) {
 	created := at.Add(-time.Hour - 123456789)
-	s, err := orrery.ParseSchedule(job.ScheduleSpec(orrery.ClusterConfig{}, created))
+	s, err := schedule.Parse(j.ScheduleSpec(job.ClusterConfig{}, created))
 	if err != nil {
 		return 0 // never due
 	}
-	o, err := newTimetable(job, orrery.ClusterConfig{}, nil, created, 0)
+	o, err := newTimetable(j, job.ClusterConfig{}, nil, created, 0)
 	if err != nil {
-		t.Fatalf("%q: %v", job.Schedule, err)
+		t.Fatalf("%q: %v", j.Schedule, err)
 	}
 	for ; compared < 8; compared++ {
 		want := s.Next(at)
@@ -384,7 +391,7 @@ func sameDues(t *rapid.T, job orrery.Job, at time.Time) (compared int) {
 			continue
 		}
 		if got := o.next(at.UnixNano()); got != unixNanos(want) {
-			t.Fatalf("%q in %s %v after %v:\noracle    %v\nscheduler %v", job.Schedule, job.Timezone, job.DST,
+			t.Fatalf("%q in %s %v after %v:\noracle    %v\nscheduler %v", j.Schedule, j.Timezone, j.DST,
 				at, time.Unix(0, got).In(at.Location()), want.In(at.Location()))
 		}
 		if want.IsZero() {
@@ -423,7 +430,7 @@ func TestDaysAgainstTheScheduler(t *testing.T) {
 		names := rapid.SliceOfNDistinct(
 			rapid.SampledFrom([]string{"holidays", "SAT,SUN", "WED", "01-20..02-10"}), 0, 2, rapid.ID,
 		)
-		job := orrery.Job{
+		j := job.Job{
 			Name: "a",
 			Timezone: rapid.SampledFrom([]string{"UTC", "Africa/Cairo", "Pacific/Chatham", "America/Nuuk"}).
 				Draw(t, "zone"),
@@ -442,25 +449,25 @@ func TestDaysAgainstTheScheduler(t *testing.T) {
 				"@every 3d from 2026-01-10T08:00",
 				"@every 2w",
 			}).Draw(t, "schedule"),
-			Days:    orrery.Days{Only: names.Draw(t, "only"), Except: names.Draw(t, "except")},
-			ForDate: orrery.ForDate(rapid.IntRange(0, 2).Draw(t, "for")),
+			Days:    schedule.Days{Only: names.Draw(t, "only"), Except: names.Draw(t, "except")},
+			ForDate: schedule.ForDate(rapid.IntRange(0, 2).Draw(t, "for")),
 		}
-		if !job.Days.IsZero() {
-			job.Days.Instead = orrery.Instead(rapid.IntRange(0, 2).Draw(t, "instead"))
+		if !j.Days.IsZero() {
+			j.Days.Instead = schedule.Instead(rapid.IntRange(0, 2).Draw(t, "instead"))
 		}
-		cfg := orrery.ClusterConfig{Calendars: orrery.NewCalendars(orrery.Calendar{Name: "holidays", Dates: entries})}
-		s, err := orrery.ParseSchedule(job.ScheduleSpec(cfg, epoch))
+		cfg := job.ClusterConfig{Calendars: schedule.NewCalendars(schedule.Calendar{Name: "holidays", Dates: entries})}
+		s, err := schedule.Parse(j.ScheduleSpec(cfg, epoch))
 		if err != nil {
 			t.Fatal(err)
 		}
-		job.ExpiresAt = epoch.AddDate(2, 0, 0)
-		o, err := newTimetable(job, cfg, &calendars{dates: map[string][]string{"holidays": entries}}, epoch, 0)
+		j.ExpiresAt = epoch.AddDate(2, 0, 0)
+		o, err := newTimetable(j, cfg, &calendars{dates: map[string][]string{"holidays": entries}}, epoch, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for at := epoch; at.Before(epoch.AddDate(0, 4, 0)); compared++ {
 			want := s.Next(at)
-			if !want.Before(job.ExpiresAt) {
+			if !want.Before(j.ExpiresAt) {
 				want = time.Time{}
 			}
 			got := o.next(at.UnixNano())

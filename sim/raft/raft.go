@@ -17,7 +17,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/instrument"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/sim/disk"
 )
@@ -177,7 +177,7 @@ func (c *Config) check() {
 }
 
 // Knobs lists the rules that [Config.Break] can break.
-var Knobs = orrery.Knobs{
+var Knobs = instrument.Knobs{
 	{Name: voteTwice, Component: "raft", Breaks: "a server forgets its vote, so a term may have two leaders"},
 	{
 		Name:      commitWithoutQuorum,
@@ -278,7 +278,7 @@ const (
 )
 
 // Probes lists all probes of a Node.
-var Probes = orrery.Probes{
+var Probes = instrument.Probes{
 	{
 		Name:      probePreVoteSheltered,
 		Component: "raft",

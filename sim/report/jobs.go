@@ -6,7 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim"
@@ -32,7 +34,7 @@ type due struct {
 	At        int64  `json:"at"`      // the due time, or the time of creation if it was not scheduled
 	To        int64  `json:"to"`      // the last due time of a skipped span; otherwise At
 	Decided   int64  `json:"decided"` // when the first server applied the decision; -1: never
-	Cause     uint8  `json:"cause"`   // as in orrery.CauseKind
+	Cause     uint8  `json:"cause"`   // as in execution.CauseKind
 	Execution uint64 `json:"exec"`    // 0: none
 	Reason    int    `json:"reason"`  // of a skip; -1: fired
 }
@@ -46,7 +48,7 @@ type bar struct {
 	Lane      int    `json:"lane"`
 	Assigned  int64  `json:"assigned"` // -1: not in the log
 	Over      int64  `json:"over"`     // when the state learned of its end; -1: never
-	Outcome   uint8  `json:"outcome"`  // as in orrery.Outcome; 0: none yet
+	Outcome   uint8  `json:"outcome"`  // as in execution.Outcome; 0: none yet
 	Reason    int    `json:"reason"`   // -1: none
 	Started   int64  `json:"started"`  // of the process; -1: never
 	Ended     int64  `json:"ended"`    // -1: still running at the end
@@ -71,8 +73,8 @@ type jobReader struct {
 }
 
 type attemptKey struct {
-	id    orrery.AttemptID
-	fence orrery.Fence
+	id    execution.AttemptID
+	fence execution.Fence
 }
 
 func (p *picture) addJobs(h *promise.History, laneOf map[string]int) (left []string) {
@@ -161,7 +163,7 @@ func (r *jobReader) event(at int64, e *orrerypb.Event) {
 		r.closed(at, e)
 	case store.EventOutboxSettled:
 		if i, ok := r.due[e.GetExecution()]; ok {
-			r.dues[i].Cause = uint8(orrery.CauseChain)
+			r.dues[i].Cause = uint8(execution.CauseChain)
 		}
 	case store.EventAttemptAssigned:
 		id, fence := wire.ToAttempt(e.GetAttempt())
@@ -194,7 +196,7 @@ func (r *jobReader) closed(at int64, e *orrerypb.Event) {
 		return
 	}
 	i, ok := r.due[e.GetExecution()]
-	if ok && (e.GetKind() == store.EventSkipped || orrery.Outcome(e.GetOutcome()) == orrery.OutcomeSkipped) {
+	if ok && (e.GetKind() == store.EventSkipped || execution.Outcome(e.GetOutcome()) == execution.OutcomeSkipped) {
 		r.dues[i].Reason = r.reasonOf(e.GetReason())
 	}
 }
@@ -226,7 +228,7 @@ func (r *jobReader) over(at int64, e *orrerypb.Event) {
 	b.Over = at
 	b.Outcome = uint8(e.GetOutcome())
 	if e.GetKind() == store.EventAttemptLost {
-		b.Outcome = uint8(orrery.OutcomeLost)
+		b.Outcome = uint8(execution.OutcomeLost)
 	}
 	if e.GetReason() != "" {
 		b.Reason = r.reasonOf(e.GetReason())
@@ -255,7 +257,7 @@ func exitText(p *promise.Process) string {
 		return "still running"
 	case p.Result.Succeeded:
 		return "succeeded"
-	case p.Result.Reason == orrery.ReasonExit:
+	case p.Result.Reason == execution.ReasonExit:
 		return fmt.Sprintf("exit %d", p.Result.ExitCode)
 	}
 	return string(p.Result.Reason)
@@ -297,7 +299,7 @@ const maxComputed = 1_000_000
 // own parser, and edits as in the log.
 type calendar struct {
 	history *promise.History
-	config  orrery.ClusterConfig
+	config  job.ClusterConfig
 	written map[jobVersion]*orrerypb.Job
 	plans   map[uint64]*plan // by uid
 	order   []*plan
@@ -318,8 +320,8 @@ type plan struct {
 	name     string
 	uid      uint64
 	created  int64
-	schedule *orrery.Schedule // nil: disabled
-	since    int64            // due times up to here were collected
+	schedule *schedule.Schedule // nil: disabled
+	since    int64              // due times up to here were collected
 	decided  map[int64]bool
 	spans    [][2]int64 // skipped ones, first and last
 }
@@ -400,7 +402,7 @@ func (c *calendar) write(e *orrerypb.Event) {
 	if e.GetKind() == store.EventJobDisabled || (e.GetKind() == store.EventJobPut && job.Disabled) {
 		return
 	}
-	if s, err := orrery.ParseSchedule(job.ScheduleSpec(c.config, wire.Time(p.created))); err == nil && !s.Manual() {
+	if s, err := schedule.Parse(job.ScheduleSpec(c.config, wire.Time(p.created))); err == nil && !s.Manual() {
 		p.schedule = s
 	}
 }

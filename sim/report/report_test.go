@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim"
@@ -109,7 +109,7 @@ func small() (*sim.Result, *Recorder) {
 					Job:       "a",
 					Execution: 7,
 					Attempt:   attempt,
-					Outcome:   uint32(orrery.OutcomeFailed),
+					Outcome:   uint32(execution.OutcomeFailed),
 					Reason:    "exit",
 				},
 				{
@@ -124,16 +124,16 @@ func small() (*sim.Result, *Recorder) {
 		Processes: []promise.Process{
 			{
 				Member:  "m2",
-				Attempt: orrery.AttemptID{Execution: 7, N: 1},
+				Attempt: execution.AttemptID{Execution: 7, N: 1},
 				Fence:   70,
 				Job:     "a",
 				Started: 1010 * ms,
 				Ended:   2 * time.Second,
-				Result:  orrery.Result{Reason: orrery.ReasonExit, ExitCode: 3},
+				Result:  execution.Result{Reason: execution.ReasonExit, ExitCode: 3},
 			},
 			{
 				Member:  "m1",
-				Attempt: orrery.AttemptID{Execution: 7, N: 1},
+				Attempt: execution.AttemptID{Execution: 7, N: 1},
 				Fence:   70,
 				Job:     "a",
 				Started: 1500 * ms,

@@ -9,7 +9,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // token is a word, a quoted string, or one of the signs , | >.
@@ -344,7 +344,7 @@ func nearest[T ~string](word string, known []T) (best T, ok bool) {
 		if len(word)-len(k) > limit || len(k)-len(word) > limit {
 			continue // too far apart, and expensive for a long word
 		}
-		if d := orrery.TypoDistance(word, string(k)); d <= limit {
+		if d := check.TypoDistance(word, string(k)); d <= limit {
 			best = k
 			ok = true
 			limit = d - 1

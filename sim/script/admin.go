@@ -5,7 +5,7 @@ import (
 	"crypto/sha256"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -47,7 +47,7 @@ func AdminRequest(sc *scenario.Scenario, s scenario.Step) *orrerypb.Request {
 		r.Body = &orrerypb.Request_RemoveSecret{RemoveSecret: &orrerypb.RemoveSecret{Name: s.Name}}
 	case scenario.StepPutToken:
 		hash := sha256.Sum256([]byte(s.Scope + "/" + s.Name))
-		token := &orrerypb.TokenRecord{Name: s.Name, Hash: hash[:], Scope: s.Scope, Role: uint32(orrery.RoleRead)}
+		token := &orrerypb.TokenRecord{Name: s.Name, Hash: hash[:], Scope: s.Scope, Role: uint32(access.RoleRead)}
 		r.Body = putToken(token, sc.Starts)
 	case scenario.StepPutCluster:
 		changed := *sc
@@ -78,8 +78,8 @@ func batchOf(writes []scenario.Step, start time.Time) *orrerypb.WriteJobsRequest
 
 // putToken completes a token, and returns the body of the request that creates it.
 func putToken(token *orrerypb.TokenRecord, start time.Time) *orrerypb.Request_WriteToken {
-	token.Scope = cmp.Or(token.Scope, orrery.AllScopes)
-	token.ExpiresNs = start.Add(orrery.MaxTokenLife / 2).UnixNano() // so that a leader with a wrong time accepts it too
+	token.Scope = cmp.Or(token.Scope, access.AllScopes)
+	token.ExpiresNs = start.Add(access.MaxTokenLife / 2).UnixNano() // so that a leader with a wrong time accepts it too
 	create := &orrerypb.WriteToken{Change: &orrerypb.WriteToken_Create{Create: token}}
 	return &orrerypb.Request_WriteToken{WriteToken: create}
 }

@@ -7,58 +7,61 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
 var (
-	insteadWords = map[scenario.Shift]orrery.Instead{
-		scenario.Previous: orrery.InsteadPrevious,
-		scenario.Next:     orrery.InsteadNext,
+	insteadWords = map[scenario.Shift]schedule.Instead{
+		scenario.Previous: schedule.InsteadPrevious,
+		scenario.Next:     schedule.InsteadNext,
 	}
-	forDateWords = map[scenario.Shift]orrery.ForDate{
-		scenario.Previous: orrery.ForPrevious,
-		scenario.Next:     orrery.ForNext,
+	forDateWords = map[scenario.Shift]schedule.ForDate{
+		scenario.Previous: schedule.ForPrevious,
+		scenario.Next:     schedule.ForNext,
 	}
-	holdsWords = map[scenario.Holds]orrery.PauseHolds{
-		scenario.HoldsAll: orrery.HoldsAll,
-		scenario.HoldsDue: orrery.HoldsDue,
+	holdsWords = map[scenario.Holds]pause.Holds{
+		scenario.HoldsAll: pause.HoldsAll,
+		scenario.HoldsDue: pause.HoldsDue,
 	}
-	missedWords = map[scenario.Misfire]orrery.Missed{
-		scenario.MisfireSkip: orrery.MissedSkip,
-		scenario.MisfireOnce: orrery.MissedOnce,
-		scenario.MisfireAll:  orrery.MissedAll,
+	missedWords = map[scenario.Misfire]pause.Missed{
+		scenario.MisfireSkip: pause.MissedSkip,
+		scenario.MisfireOnce: pause.MissedOnce,
+		scenario.MisfireAll:  pause.MissedAll,
 	}
 )
 
-func daysOf(d scenario.Days) orrery.Days {
-	return orrery.Days{Only: d.Only, Except: d.Except, Instead: insteadWords[d.Instead]}
+func daysOf(d scenario.Days) schedule.Days {
+	return schedule.Days{Only: d.Only, Except: d.Except, Instead: insteadWords[d.Instead]}
 }
 
-func calendarOf(d scenario.Definition) orrery.Calendar {
-	return orrery.Calendar{Name: d.Name, Dates: d.Dates}
+func calendarOf(d scenario.Definition) schedule.Calendar {
+	return schedule.Calendar{Name: d.Name, Dates: d.Dates}
 }
 
-func resourceOf(d scenario.Definition) orrery.Resource {
-	return orrery.Resource{Name: d.Name, Capacity: int64(d.Capacity)}
+func resourceOf(d scenario.Definition) placement.Resource {
+	return placement.Resource{Name: d.Name, Capacity: int64(d.Capacity)}
 }
 
-func scopeOf(d scenario.Definition) orrery.Scope {
-	quotas := map[orrery.Quota]int64{
-		orrery.QuotaRuns:     int64(d.Runs),
-		orrery.QuotaJobs:     int64(d.MaxJobs),
-		orrery.QuotaBookings: int64(d.MaxBookings),
-		orrery.QuotaTokens:   int64(d.MaxTokens),
+func scopeOf(d scenario.Definition) access.Scope {
+	quotas := map[access.Quota]int64{
+		access.QuotaRuns:     int64(d.Runs),
+		access.QuotaJobs:     int64(d.MaxJobs),
+		access.QuotaBookings: int64(d.MaxBookings),
+		access.QuotaTokens:   int64(d.MaxTokens),
 	}
-	maps.DeleteFunc(quotas, func(_ orrery.Quota, limit int64) bool { return limit == 0 })
-	return orrery.Scope{Name: d.Name, Members: tagsOf(d.Members), RunAs: d.RunAs, Quotas: quotas}
+	maps.DeleteFunc(quotas, func(_ access.Quota, limit int64) bool { return limit == 0 })
+	return access.Scope{Name: d.Name, Members: tagsOf(d.Members), RunAs: d.RunAs, Quotas: quotas}
 }
 
-func pauseOf(d scenario.Definition, start time.Time) orrery.Pause {
-	return orrery.Pause{
+func pauseOf(d scenario.Definition, start time.Time) pause.Pause {
+	return pause.Pause{
 		Name:     d.Name,
 		From:     timeOf(d.From, start),
 		Until:    timeOf(d.Until, start),
@@ -96,7 +99,7 @@ func writeNamed(verb scenario.StepVerb, d scenario.Definition, start time.Time) 
 // the latest version of the state, so after an upgrade they must wait until it is raised. define converts a job, as
 // [Definition] does.
 func (b *Jobs) Setup(
-	s *scenario.Scenario, define func(name string, j scenario.Job) orrery.Job,
+	s *scenario.Scenario, define func(name string, j scenario.Job) job.Job,
 ) (plain, newer []*orrerypb.Request) {
 	plain = append(plain, Configure(Config(s)))
 	for _, kind := range []scenario.DefinitionKind{
@@ -130,7 +133,7 @@ func (b *Jobs) Setup(
 
 // checkDefinitions checks the definitions of s against the product's rules. It returns the settings of the
 // cluster with all calendars, each in its first version.
-func checkDefinitions(s *scenario.Scenario) (orrery.ClusterConfig, error) {
+func checkDefinitions(s *scenario.Scenario) (job.ClusterConfig, error) {
 	all, cfg := slices.Clone(s.Definitions), Config(s)
 	for _, step := range s.Steps {
 		if step.Defines() {
@@ -160,7 +163,7 @@ func checkDefinitions(s *scenario.Scenario) (orrery.ClusterConfig, error) {
 		}
 	}
 	for _, r := range s.Remotes {
-		err := cmp.Or(orrery.CheckWorkerTags(tagsOf(r.Tags)), placement.CheckAbsence("forget-after", r.ForgetAfter))
+		err := cmp.Or(placement.CheckWorkerTags(tagsOf(r.Tags)), placement.CheckAbsence("forget-after", r.ForgetAfter))
 		if err != nil {
 			return cfg, fmt.Errorf("%s:%d: remote %s: %w", s.Name, r.Line, r.Member, err)
 		}
@@ -170,6 +173,6 @@ func checkDefinitions(s *scenario.Scenario) (orrery.ClusterConfig, error) {
 
 // dateOf converts a date that the parser has accepted; "" is 0.
 func dateOf(text string) int32 {
-	date, _ := orrery.ParseDate(text) // a year that the product refuses becomes 0, which the cluster refuses too
+	date, _ := schedule.ParseDate(text) // a year that the product refuses becomes 0, which the cluster refuses too
 	return int32(date)
 }

@@ -9,14 +9,17 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
 // Config returns the cluster settings of a scenario.
-func Config(s *scenario.Scenario) orrery.ClusterConfig {
-	return orrery.ClusterConfig{
+func Config(s *scenario.Scenario) job.ClusterConfig {
+	return job.ClusterConfig{
 		Zone:            s.Zone,
 		LostAfter:       s.Cluster.LostAfter,
 		MisfireAfter:    s.Cluster.MisfireAfter,
@@ -28,9 +31,9 @@ func Config(s *scenario.Scenario) orrery.ClusterConfig {
 		RequestsMaxAge:  s.Cluster.RequestsMaxAge,
 		DkronPlacement:  s.Cluster.DkronPlacement,
 		Compat:          compatWords[s.Cluster.Compat],
-		Notify: orrery.ClusterNotify{
+		Notify: job.ClusterNotify{
 			Before: true,
-			After:  orrery.NotifyEndsAll,
+			After:  job.NotifyEndsAll,
 			When:   newsWords[s.Cluster.NotifyWhen],
 		},
 	}.WithDefaults()
@@ -70,8 +73,8 @@ func (b *Jobs) addAfterParents(name string) {
 }
 
 // Definition returns the definition of a job for a cluster that starts at the given time.
-func Definition(name string, j scenario.Job, start time.Time) orrery.Job {
-	w := orrery.Job{
+func Definition(name string, j scenario.Job, start time.Time) job.Job {
+	w := job.Job{
 		Name:           name,
 		Schedule:       scheduleText(j.Schedule, start),
 		Timezone:       j.Zone,
@@ -107,16 +110,16 @@ func Definition(name string, j scenario.Job, start time.Time) orrery.Job {
 		PauseAfter:     j.PauseAfter,
 		LatestOnly:     j.LatestOnly,
 		ResourceQueue:  j.ResourceQueue,
-		Rules:          orrery.Rules(j.Rules),
-		Each:           orrery.Each{Name: j.Each.Name, List: j.Each.Items, From: j.Each.From, Shards: j.Each.Shards},
-		Parallel:       orrery.Parallel(j.Parallel),
+		Rules:          schedule.Rules(j.Rules),
+		Each:           job.Each{Name: j.Each.Name, List: j.Each.Items, From: j.Each.From, Shards: j.Each.Shards},
+		Parallel:       job.Parallel(j.Parallel),
 		StopAfter:      j.StopAfter,
-		DST:            orrery.DST{Gap: gapWords[j.Gap], Repeat: repeatWords[j.Repeat]},
+		DST:            schedule.DST{Gap: gapWords[j.Gap], Repeat: repeatWords[j.Repeat]},
 		Executor:       "shell",
 		ExecutorConfig: map[string]string{"command": name},
-		Retry: orrery.Retry{
+		Retry: job.Retry{
 			Max: j.Retries, Node: retryNodeWords[j.RetryOn], On: retryAfterWords[j.RetryAfter],
-			Backoff: orrery.Backoff{
+			Backoff: job.Backoff{
 				Initial: j.Backoff.Initial,
 				Factor:  j.Backoff.Factor,
 				Max:     j.Backoff.Max,
@@ -125,7 +128,7 @@ func Definition(name string, j scenario.Job, start time.Time) orrery.Job {
 		},
 		StopAfterPercent: j.StopAfterPercent,
 		MemberOf:         j.MemberOf,
-		Approval: orrery.Approval{
+		Approval: job.Approval{
 			Required: j.Approval.Required, SecondPerson: j.Approval.SecondPerson, Within: j.Approval.Within,
 		},
 	}
@@ -133,13 +136,13 @@ func Definition(name string, j scenario.Job, start time.Time) orrery.Job {
 		w.ExecutorConfig["command"] += " $ORRERY_DATE"
 	}
 	for _, batch := range j.Canary {
-		w.Canary = append(w.Canary, orrery.Parallel(batch))
+		w.Canary = append(w.Canary, job.Parallel(batch))
 	}
-	webhook := orrery.Webhook{URL: "http://receivers.test/" + name}
+	webhook := job.Webhook{URL: "http://receivers.test/" + name}
 	if j.SlowAfter > 0 {
-		w.Notify = orrery.Notify{When: undatedNews, SlowAfter: j.SlowAfter, After: webhook}
+		w.Notify = job.Notify{When: undatedNews, SlowAfter: j.SlowAfter, After: webhook}
 		if j.FinishBy != "" {
-			w.Notify.When = orrery.NewsAll
+			w.Notify.When = job.NewsAll
 		}
 	}
 	if j.NotifyOn != "" {
@@ -150,7 +153,7 @@ func Definition(name string, j scenario.Job, start time.Time) orrery.Job {
 		w.Notify.Before = webhook
 	}
 	if j.NotifySecret != "" {
-		w.Notify.Before = orrery.Webhook{URL: "secret://" + j.NotifySecret}
+		w.Notify.Before = job.Webhook{URL: "secret://" + j.NotifySecret}
 	}
 	if len(j.Secrets) > 0 {
 		w.ExecutorConfig["env"] = secretVariables(j.Secrets)
@@ -159,17 +162,17 @@ func Definition(name string, j scenario.Job, start time.Time) orrery.Job {
 		w.ExecutorConfig["su"] = j.Su
 	}
 	if j.Elsewhere {
-		w.Executor = orrery.ExecutorElsewhere
+		w.Executor = option.ExecutorElsewhere
 		w.ExecutorConfig = nil
 	}
 	if j.Everywhere {
-		w.Targets = orrery.TargetsAll
+		w.Targets = placement.TargetsAll
 	}
 	if j.Scope != "" {
-		w.Metadata = map[string]string{orrery.ScopeKey: j.Scope}
+		w.Metadata = map[string]string{job.ScopeKey: j.Scope}
 	}
 	if j.Schedule.Join == scenario.JoinAny {
-		w.Join = orrery.JoinAny
+		w.Join = job.JoinAny
 	}
 	return w.WithParams(w.Params)
 }
@@ -197,14 +200,14 @@ func tagsOf(places []scenario.Place) map[string]string {
 	})
 }
 
-func needsOf(needs []scenario.Need) (all []orrery.Need) {
+func needsOf(needs []scenario.Need) (all []job.Need) {
 	for _, need := range needs {
-		all = append(all, orrery.Need{Job: need.Job, On: needWords[need.On]})
+		all = append(all, job.Need{Job: need.Job, On: needWords[need.On]})
 	}
 	return all
 }
 
-func needsLike(needs []orrery.Need) (all []scenario.Need) {
+func needsLike(needs []job.Need) (all []scenario.Need) {
 	for _, need := range needs {
 		all = append(all, scenario.Need{Job: need.Job, On: cmp.Or(wordOf(needWords, need.On), scenario.OnSuccess)})
 	}
@@ -226,70 +229,70 @@ func scheduleText(s scenario.Schedule, start time.Time) string {
 }
 
 // undatedNews are the notifications that previous releases know too.
-const undatedNews = orrery.NewsAll &^ orrery.NewsLate
+const undatedNews = job.NewsAll &^ job.NewsLate
 
 // These tables map words of the language to values of the product.
 var (
-	overlapWords = map[scenario.Overlap]orrery.Overlap{
-		scenario.OverlapSkip:    orrery.OverlapSkip,
-		scenario.OverlapQueue:   orrery.OverlapQueue,
-		scenario.OverlapReplace: orrery.OverlapReplace,
+	overlapWords = map[scenario.Overlap]job.Overlap{
+		scenario.OverlapSkip:    job.OverlapSkip,
+		scenario.OverlapQueue:   job.OverlapQueue,
+		scenario.OverlapReplace: job.OverlapReplace,
 	}
-	queueKeepWords = map[scenario.QueueKeep]orrery.QueueKeep{scenario.KeepLatest: orrery.QueueKeepLatest}
-	misfireWords   = map[scenario.Misfire]orrery.Misfire{
-		scenario.MisfireSkip: orrery.MisfireSkip,
-		scenario.MisfireAll:  orrery.MisfireAll,
+	queueKeepWords = map[scenario.QueueKeep]job.QueueKeep{scenario.KeepLatest: job.QueueKeepLatest}
+	misfireWords   = map[scenario.Misfire]schedule.Misfire{
+		scenario.MisfireSkip: schedule.MisfireSkip,
+		scenario.MisfireAll:  schedule.MisfireAll,
 	}
-	deliveryWords = map[scenario.Delivery]orrery.Delivery{
-		scenario.Exclusive:   orrery.DeliveryExclusive,
-		scenario.AtLeastOnce: orrery.DeliveryAtLeastOnce,
+	deliveryWords = map[scenario.Delivery]job.Delivery{
+		scenario.Exclusive:   job.DeliveryExclusive,
+		scenario.AtLeastOnce: job.DeliveryAtLeastOnce,
 	}
-	onLostWords = map[scenario.OnLost]orrery.OnLost{
-		scenario.LostFails: orrery.OnLostFail,
-		scenario.LostWaits: orrery.OnLostWait,
+	onLostWords = map[scenario.OnLost]job.OnLost{
+		scenario.LostFails: job.OnLostFail,
+		scenario.LostWaits: job.OnLostWait,
 	}
-	retryNodeWords = map[scenario.RetryOn]orrery.RetryNode{
-		scenario.RetryOnSame:      orrery.RetrySame,
-		scenario.RetryOnDifferent: orrery.RetryDifferent,
+	retryNodeWords = map[scenario.RetryOn]job.RetryNode{
+		scenario.RetryOnSame:      job.RetrySame,
+		scenario.RetryOnDifferent: job.RetryDifferent,
 	}
-	retryAfterWords = map[scenario.RetryAfter]orrery.RetryOn{
-		scenario.RetryAfterFailure: orrery.RetryOnFailure,
-		scenario.RetryAfterLoss:    orrery.RetryOnLost,
+	retryAfterWords = map[scenario.RetryAfter]job.RetryOn{
+		scenario.RetryAfterFailure: job.RetryOnFailure,
+		scenario.RetryAfterLoss:    job.RetryOnLost,
 	}
-	gapWords    = map[scenario.Gap]orrery.GapRule{scenario.GapSkip: orrery.GapSkip}
-	repeatWords = map[scenario.Repeat]orrery.RepeatRule{
-		scenario.RepeatLast: orrery.RepeatLast,
-		scenario.RepeatBoth: orrery.RepeatBoth,
+	gapWords    = map[scenario.Gap]schedule.GapRule{scenario.GapSkip: schedule.GapSkip}
+	repeatWords = map[scenario.Repeat]schedule.RepeatRule{
+		scenario.RepeatLast: schedule.RepeatLast,
+		scenario.RepeatBoth: schedule.RepeatBoth,
 	}
-	compatWords = map[scenario.Compat]orrery.Compat{
-		scenario.CompatNone:  orrery.CompatNone,
-		scenario.CompatDkron: orrery.CompatDkron,
+	compatWords = map[scenario.Compat]schedule.Compat{
+		scenario.CompatNone:  schedule.CompatNone,
+		scenario.CompatDkron: schedule.CompatDkron,
 	}
-	newsWords = map[scenario.News]orrery.News{
-		scenario.NewsFailure:  orrery.NewsFailure,
-		scenario.NewsRecovery: orrery.NewsRecovery,
-		scenario.NewsMissed:   orrery.NewsMissed,
-		scenario.NewsSlow:     orrery.NewsSlow,
+	newsWords = map[scenario.News]job.News{
+		scenario.NewsFailure:  job.NewsFailure,
+		scenario.NewsRecovery: job.NewsRecovery,
+		scenario.NewsMissed:   job.NewsMissed,
+		scenario.NewsSlow:     job.NewsSlow,
 		scenario.NewsAll:      undatedNews,
 	}
-	notifyOnWords = map[scenario.NotifyOn]orrery.NotifyOn{
-		scenario.NotifyAlways:  orrery.NotifyAlways,
-		scenario.NotifyFailure: orrery.NotifyFailure,
-		scenario.NotifyNever:   orrery.NotifyNever,
+	notifyOnWords = map[scenario.NotifyOn]job.NotifyOn{
+		scenario.NotifyAlways:  job.NotifyAlways,
+		scenario.NotifyFailure: job.NotifyFailure,
+		scenario.NotifyNever:   job.NotifyNever,
 	}
-	needWords = map[scenario.Condition]orrery.NeedOn{
-		scenario.OnFailure: orrery.NeedFailure,
-		scenario.OnLoss:    orrery.NeedLost,
-		scenario.OnAlways:  orrery.NeedAlways,
+	needWords = map[scenario.Condition]job.NeedOn{
+		scenario.OnFailure: job.NeedFailure,
+		scenario.OnLoss:    job.NeedLost,
+		scenario.OnAlways:  job.NeedAlways,
 
-		scenario.OnFailureOrLoss: orrery.NeedFailureOrLoss,
+		scenario.OnFailureOrLoss: job.NeedFailureOrLoss,
 	}
 )
 
 // CheckJobs checks the jobs and definitions of the scenario against the product's rules for schedules, zones and
 // limits, which the parser does not know.
 func CheckJobs(s *scenario.Scenario) error {
-	if _, err := orrery.LoadZone(s.Zone); err != nil {
+	if _, err := schedule.LoadZone(s.Zone); err != nil {
 		return fmt.Errorf("%s: zone: %w", s.Name, err)
 	}
 	for _, f := range s.Faults {
@@ -349,7 +352,7 @@ func (b *Jobs) Params(s *scenario.Scenario, name string) (params promise.Params)
 // JobLike converts a job of a cluster to a job of a scenario that starts at the given time. The behavior of its
 // processes is up to the caller. Parameters, triggers, secrets and approvals are left out. Items become shards: one, if
 // each run has its own list.
-func JobLike(def orrery.Job, cfg orrery.ClusterConfig, starts time.Time) scenario.Job {
+func JobLike(def job.Job, cfg job.ClusterConfig, starts time.Time) scenario.Job {
 	full, where := def.WithDefaults(cfg), def.Placement(cfg)
 	j := scenario.Job{
 		Name:          def.Name,
@@ -430,7 +433,7 @@ func JobLike(def orrery.Job, cfg orrery.ClusterConfig, starts time.Time) scenari
 	return j
 }
 
-func scheduleLike(def orrery.Job) scenario.Schedule {
+func scheduleLike(def job.Job) scenario.Schedule {
 	s := scenario.Schedule{Kind: scenario.Cron, Cron: def.Schedule}
 	if text, ok := strings.CutPrefix(def.Schedule, "@every "); ok {
 		if every, err := time.ParseDuration(text); err == nil {
@@ -440,7 +443,7 @@ func scheduleLike(def orrery.Job) scenario.Schedule {
 	switch {
 	case len(def.Needs) > 0:
 		s = scenario.Schedule{Kind: scenario.After, Join: scenario.JoinAll, Needs: needsLike(def.Needs)}
-		if def.Join == orrery.JoinAny && len(def.Needs) > 1 {
+		if def.Join == job.JoinAny && len(def.Needs) > 1 {
 			s.Join = scenario.JoinAny
 		}
 	case def.Schedule == "" || def.Schedule == "@manually":
@@ -460,4 +463,4 @@ func wordOf[W, V comparable](words map[W]V, value V) (word W) {
 }
 
 // Deprecated: use [Definition].
-func Word(name string, j scenario.Job, start time.Time) orrery.Job { return Definition(name, j, start) }
+func Word(name string, j scenario.Job, start time.Time) job.Job { return Definition(name, j, start) }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/scenarios"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
@@ -28,21 +28,21 @@ func TestJobLikeRoundTrips(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		cfg := orrery.ClusterConfig{Zone: s.Zone}.WithDefaults()
+		cfg := job.ClusterConfig{Zone: s.Zone}.WithDefaults()
 		for _, j := range s.Jobs {
 			def := Definition(j.Name, j, s.Starts)
 			again := Definition(j.Name, JobLike(def, cfg, s.Starts), s.Starts)
 			again.Delivery, def.Delivery = again.WithDefaults(cfg).Delivery, def.WithDefaults(cfg).Delivery
-			def.Notify = orrery.Notify{}      // a scenario has its own receivers
+			def.Notify = job.Notify{}         // a scenario has its own receivers
 			delete(def.ExecutorConfig, "env") // its secrets
 			def.Params = nil
 			def.Triggers = nil
-			def.Approval = orrery.Approval{}
+			def.Approval = job.Approval{}
 			if def.MemberOf == def.Each.From {
 				def.MemberOf = ""
 			}
 			if def.Each.Name != "" {
-				def.Each = orrery.Each{Shards: max(1, len(def.Each.List))}
+				def.Each = job.Each{Shards: max(1, len(def.Each.List))}
 			}
 			if diff := cmp.Diff(def, again); diff != "" {
 				t.Errorf("%s, job %s (-want +got):\n%s", name, j.Name, diff)

@@ -1,7 +1,8 @@
 package script
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -71,7 +72,8 @@ func requestAbout(x *orrerypb.ExecutionRecord, s scenario.Step) *orrerypb.Reques
 		cancel := &orrerypb.CancelRequest{Execution: x.GetId(), Items: s.Items}
 		return &orrerypb.Request{Body: &orrerypb.Request_CancelItems{CancelItems: cancel}}
 	case scenario.StepRepair:
-		if orrery.State(x.GetState()) == orrery.StateClosed && orrery.Outcome(x.GetOutcome()) != orrery.OutcomeSkipped {
+		if execution.State(x.GetState()) == execution.StateClosed &&
+			execution.Outcome(x.GetOutcome()) != execution.OutcomeSkipped {
 			return repairOf(x, s)
 		}
 	}
@@ -83,7 +85,7 @@ func repairOf(old *orrerypb.ExecutionRecord, s scenario.Step) *orrerypb.Request 
 	if s.Done {
 		repair.Results = Values(s.Values)
 	} else if len(s.Values) > 0 {
-		repair.Values = wire.FromGiven(wire.ToGiven(old.GetGiven()).With(orrery.Given{Values: Values(s.Values)}))
+		repair.Values = wire.FromGiven(wire.ToGiven(old.GetGiven()).With(job.Given{Values: Values(s.Values)}))
 	}
 	if len(s.Items) > 0 {
 		return &orrerypb.Request{Body: &orrerypb.Request_RepairItems{RepairItems: repair}}

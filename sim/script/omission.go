@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -55,7 +55,7 @@ func Refusal(r *orrerypb.Response) (kind OmissionKind, reason string) {
 		return Unanswered, "no answer"
 	case a.GetCode() == "":
 		return "", ""
-	case orrery.Code(a.GetCode()) == orrery.Unknown:
+	case check.Code(a.GetCode()) == check.Unknown:
 		kind = Unanswered
 	default:
 		kind = Refused

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/netsim"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -22,12 +22,12 @@ const (
 )
 
 // Put returns the request that writes a job.
-func Put(j orrery.Job) *orrerypb.Request {
+func Put(j job.Job) *orrerypb.Request {
 	return &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: wire.FromJob(j)}}}
 }
 
 // Configure returns the request that writes the settings of the cluster.
-func Configure(c orrery.ClusterConfig) *orrerypb.Request {
+func Configure(c job.ClusterConfig) *orrerypb.Request {
 	return &orrerypb.Request{
 		Body: &orrerypb.Request_Config{Config: &orrerypb.SetClusterConfig{Config: wire.FromConfig(c)}},
 	}
@@ -176,14 +176,14 @@ func (v *Visitor) request(op scenario.Op) *orrerypb.Request {
 	panic("script: no such request: " + string(op))
 }
 
-func (v *Visitor) newJob(name string) orrery.Job {
+func (v *Visitor) newJob(name string) job.Job {
 	every := []string{"@every 3s", "@every 7s", "*/5 * * * * *", "0 * * * * *", "@manually"}
-	return orrery.Job{
+	return job.Job{
 		Name: name, Schedule: every[v.below(len(every))], Executor: "shell",
 		ExecutorConfig: map[string]string{"command": name},
-		Overlap:        orrery.Overlap(v.below(4)),
-		Retry:          orrery.Retry{Max: v.below(3), Backoff: orrery.Backoff{Initial: time.Second}},
-		Notify:         orrery.Notify{After: orrery.Webhook{URL: "http://receivers.test/" + name}},
+		Overlap:        job.Overlap(v.below(4)),
+		Retry:          job.Retry{Max: v.below(3), Backoff: job.Backoff{Initial: time.Second}},
+		Notify:         job.Notify{After: job.Webhook{URL: "http://receivers.test/" + name}},
 	}
 }
 

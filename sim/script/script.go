@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/sim/blackbox"
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -151,7 +151,7 @@ func Judge(
 		}
 		params := jobs.Params(s, p.Name)
 		verdicts = append(verdicts, h.InEpochs(p.Name, func(part *promise.History) promise.Verdict {
-			return check(s, p, part, params)
+			return judge(s, p, part, params)
 		}))
 	}
 	broken := func(v promise.Verdict) bool { return !v.Kept() }
@@ -165,8 +165,8 @@ func Judge(
 	})
 }
 
-// check judges one promise. A judge that panics is a finding, and the others continue.
-func check(s *scenario.Scenario, p promise.Promise, h *promise.History, params promise.Params) (v promise.Verdict) {
+// judge judges one promise. A judge that panics is a finding, and the others continue.
+func judge(s *scenario.Scenario, p promise.Promise, h *promise.History, params promise.Params) (v promise.Verdict) {
 	defer func() {
 		if r := recover(); r != nil {
 			failure := promise.Evidence{At: h.End, Text: fmt.Sprintf("the judge has failed: %v", r)}
@@ -199,7 +199,7 @@ func Broken(s *scenario.Scenario, h *promise.History, held, now time.Duration) (
 
 // zone returns a time zone that CheckJobs has accepted.
 func zone(name string) *time.Location {
-	zone, err := orrery.LoadZone(name)
+	zone, err := schedule.LoadZone(name)
 	if err != nil {
 		panic("script: " + err.Error())
 	}

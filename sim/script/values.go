@@ -5,7 +5,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -20,13 +23,13 @@ func Values(pairs []scenario.Pair) map[string]string {
 // Amounts is like Values, for amounts of resources.
 func Amounts(pairs []scenario.Pair) map[string]int64 {
 	return mapOf(pairs, func(p scenario.Pair) (string, int64) {
-		n, _ := orrery.ParseAmount(p.Value) // the parser has accepted it
+		n, _ := placement.ParseAmount(p.Value) // the parser has accepted it
 		return p.Name, n
 	})
 }
 
 // Results returns the results that an attempt of j writes, nil for none. Each value names the attempt: rows@17.0.1.
-func Results(j scenario.Job, a orrery.AttemptID) map[string]string {
+func Results(j scenario.Job, a execution.AttemptID) map[string]string {
 	names := j.Results
 	if j.Lists.Name != "" {
 		names = append(slices.Clip(names), j.Lists.Name)
@@ -52,28 +55,28 @@ func mapOf[T, V any](all []T, entry func(T) (string, V)) map[string]V {
 	return m
 }
 
-func paramsOf(params []scenario.Param) orrery.Params {
-	return mapOf(params, func(p scenario.Param) (string, orrery.Param) {
+func paramsOf(params []scenario.Param) job.Params {
+	return mapOf(params, func(p scenario.Param) (string, job.Param) {
 		if p.Default == "" {
-			return p.Name, orrery.Param{From: p.From}
+			return p.Name, job.Param{From: p.From}
 		}
-		return p.Name, orrery.Param{From: p.From, Default: &p.Default}
+		return p.Name, job.Param{From: p.From, Default: &p.Default}
 	})
 }
 
-func triggersOf(j scenario.Job) (all []orrery.Trigger) {
+func triggersOf(j scenario.Job) (all []job.Trigger) {
 	if j.Watches != "" {
-		all = append(all, orrery.Trigger{
-			Kind: orrery.TriggerFile,
+		all = append(all, job.Trigger{
+			Kind: option.TriggerFile,
 			Options: map[string]string{
-				orrery.TriggerFile: j.Watches,
+				option.TriggerFile: j.Watches,
 				"settle":           cmp.Or(j.Settles, scenario.Settle).String(),
 			},
 		})
 	}
 	if j.Listens != "" {
-		all = append(all, orrery.Trigger{
-			Kind:    orrery.ExecutorKafka,
+		all = append(all, job.Trigger{
+			Kind:    option.ExecutorKafka,
 			Options: map[string]string{"brokerAddress": cmp.Or(j.Broker, promise.Broker), "topic": j.Listens},
 		})
 	}
@@ -81,5 +84,5 @@ func triggersOf(j scenario.Job) (all []orrery.Trigger) {
 }
 
 func givenOf(s scenario.Step) *orrerypb.Values {
-	return wire.FromGiven(orrery.Given{Values: Values(s.Values)})
+	return wire.FromGiven(job.Given{Values: Values(s.Values)})
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // zones have offsets of half and quarter hours, DST in both hemispheres, by half an hour and at midnight, and both
@@ -25,7 +25,7 @@ type occasion struct {
 }
 
 func (m *mutator) drawOccasion() occasion {
-	zone, err := orrery.LoadZone(one(m, zones))
+	zone, err := schedule.LoadZone(one(m, zones))
 	if err != nil {
 		panic("search: " + err.Error())
 	}

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 	"github.com/orrery-scheduler/orrery/sim/script"
@@ -187,7 +187,7 @@ func TestASearchVariesTheScenarioThatReachedANewDecision(t *testing.T) {
 
 func TestRandomStartsAtAnyDateInAnyZone(t *testing.T) {
 	sharesOf(400, Random, func(s *scenario.Scenario, has func(string, bool)) {
-		zone, err := orrery.LoadZone(s.Zone)
+		zone, err := schedule.LoadZone(s.Zone)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -213,7 +213,7 @@ func TestRandomStartsAtAnyDateInAnyZone(t *testing.T) {
 }
 
 func TestAnOccasionIsWrittenAsCronReadsIt(t *testing.T) {
-	zone, err := orrery.LoadZone("America/Havana")
+	zone, err := schedule.LoadZone("America/Havana")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -80,8 +80,8 @@ func Scenario(t *rapid.T, size Size) *scenario.Scenario {
 	return s
 }
 
-// job is a drawn job. Its parent is only known once the number of jobs above it is.
-type job struct {
+// drawnJob is a drawn job. Its parent is only known once the number of jobs above it is.
+type drawnJob struct {
 	schedule string
 	parent   int    // among the jobs above, modulo their number; -1: none
 	on       string // the required outcome of the parent
@@ -90,9 +90,9 @@ type job struct {
 
 // drawJob draws a job. Its attempts usually take less time than the interval between two due times,
 // because a cluster that never catches up is never calm.
-func drawJob(t *rapid.T) job {
+func drawJob(t *rapid.T) drawnJob {
 	pick := func(label string, from ...string) string { return drawOne(t, label, from) }
-	j := job{
+	j := drawnJob{
 		schedule: pick("schedule", "every 10s", "every 2s", "every 5s", `cron "*/15 * * * * *"`, "at 5s", "manually"),
 		parent:   drawBelow(t, "parent", 5) - 1, on: pick("on", "success", "failure", "always"),
 	}
@@ -112,7 +112,7 @@ func drawJob(t *rapid.T) job {
 }
 
 // line returns the scenario line of a job that comes after the given number of others.
-func (j job) line(above int) string {
+func (j drawnJob) line(above int) string {
 	schedule := j.schedule
 	if j.parent >= 0 && above > 0 {
 		schedule = fmt.Sprintf("after job%d on %s", 1+j.parent%above, j.on)

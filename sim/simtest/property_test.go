@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/sim/simtest"
 )
 
@@ -30,7 +30,7 @@ func TestReportsNeverOverlap(t *testing.T) {
 			"fault": func(*rapid.T) { w.Fault(w.DrawFault()) },
 			"run": func(*rapid.T) {
 				// The request may fail without a leader, but never because the job is missing.
-				if err := w.Step("run report"); orrery.CodeOf(err) == orrery.NotFound && w.Now() > time.Minute {
+				if err := w.Step("run report"); check.CodeOf(err) == check.NotFound && w.Now() > time.Minute {
 					w.Fatal(err)
 				}
 			},

@@ -11,7 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim"
@@ -241,7 +241,7 @@ func TestInspection(t *testing.T) {
 			fmt.Sprint("report", "second", true),
 		)
 		want("the delete", w.Step("delete second"), error(nil))
-		want("deleting what is gone", orrery.CodeOf(w.Step("delete second")), orrery.NotFound)
+		want("deleting what is gone", check.CodeOf(w.Step("delete second")), check.NotFound)
 		r := w.Ask(&orrerypb.Request{
 			Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: "report", Consistent: true}},
 		})

@@ -8,7 +8,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim"
@@ -47,14 +48,14 @@ type World struct {
 	seed        uint64
 	text        string   // of Cluster
 	puts        []string // jobs that steps have written, which later lines may name
-	checks      []check
+	checks      []invariant
 	lastHeld    time.Duration // the last time at which all checks held
 	checkFailed bool          // a check failed
 	result      *sim.Result   // once it is finished
 	returned    bool          // the property returned normally
 }
 
-type check struct {
+type invariant struct {
 	name  string
 	holds func() error
 }
@@ -98,7 +99,7 @@ func (w *World) Cluster(lines ...string) {
 func (w *World) Check(name string, holds func() error) {
 	w.Helper()
 	w.requireCluster("Check")
-	w.checks = append(w.checks, check{name, holds})
+	w.checks = append(w.checks, invariant{name, holds})
 	w.runChecks()
 }
 
@@ -151,7 +152,7 @@ func (w *World) Fault(line string) bool {
 
 // Step sends a user's request, written in the language: run report, toggle report, cancel report,
 // delete report, pause scheduler, put report every 5s takes 1s. It lets time pass until there is an
-// answer. The error is nil if the request succeeded, and an [orrery.Error] with code Unknown if its
+// answer. The error is nil if the request succeeded, and an [check.Error] with code Unknown if its
 // result is unknown.
 func (w *World) Step(line string) error {
 	w.Helper()
@@ -162,10 +163,10 @@ func (w *World) Step(line string) error {
 		w.puts = append(w.puts, line)
 	}
 	if r == nil {
-		return orrery.Errorf(orrery.Unknown, "%s: no answer", line)
+		return check.Errorf(check.Unknown, "%s: no answer", line)
 	}
 	if a := r.GetAnswer(); a.GetCode() != "" {
-		return orrery.Errorf(orrery.Code(a.GetCode()), "%s: %s", line, a.GetText())
+		return check.Errorf(check.Code(a.GetCode()), "%s: %s", line, a.GetText())
 	}
 	return nil
 }
@@ -375,9 +376,9 @@ func (w *World) Running(job string) []promise.Process {
 }
 
 // Jobs returns the jobs in the committed state, by name.
-func (w *World) Jobs() []orrery.Job {
+func (w *World) Jobs() []job.Job {
 	w.requireCluster("Jobs")
-	var jobs []orrery.Job
+	var jobs []job.Job
 	list := &orrerypb.ListJobsRequest{}
 	for _, view := range w.run.Read(&orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: list}}).GetJobs() {
 		jobs = append(jobs, wire.ToJob(view.GetRecord().GetJob()))

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -37,7 +37,7 @@ func Busy(jobs, runs int, now time.Time) (*store.State, error) {
 		b.put(job(i, runs), b.at.Add(time.Duration(i%60)*time.Second))
 	}
 	for i := range Chained {
-		j := &orrerypb.Job{Name: fmt.Sprintf("chain-%03d", i), Executor: orrery.ExecutorShell, History: 20}
+		j := &orrerypb.Job{Name: fmt.Sprintf("chain-%03d", i), Executor: option.ExecutorShell, History: 20}
 		if i > 0 {
 			j.Needs = []*orrerypb.Need{{Job: fmt.Sprintf("chain-%03d", i-1)}}
 		}
@@ -66,7 +66,7 @@ func job(i, history int) *orrerypb.Job {
 		Timezone:       "UTC",
 		Tags:           map[string]string{"role": "worker"},
 		History:        int64(history),
-		Executor:       orrery.ExecutorShell,
+		Executor:       option.ExecutorShell,
 		ExecutorConfig: map[string]string{"command": fmt.Sprintf("/usr/local/bin/report --team %d --format csv", i%50)},
 		Retry:          &orrerypb.Retry{InitialNs: 5e9, Factor: 2000, MaxNs: 300e9, Jitter: 100},
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -22,7 +22,9 @@ func Daily(jobs int, now time.Time) (*store.State, error) {
 		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
 	})
 	// Or a leader examines all jobs first.
-	b.apply(&orrerypb.Command{Body: &orrerypb.Command_MoveDue{MoveDue: &orrerypb.MoveDue{Zones: orrery.ZoneRelease()}}})
+	b.apply(
+		&orrerypb.Command{Body: &orrerypb.Command_MoveDue{MoveDue: &orrerypb.MoveDue{Zones: schedule.ZoneRelease()}}},
+	)
 	list := new(orrerypb.WriteJobs)
 	for i := range jobs {
 		j, due := job(i, 0), now.UTC().Truncate(time.Minute).Add(6*time.Hour+time.Duration(i%720)*time.Minute)

@@ -1,6 +1,6 @@
 package actor
 
-import jobs "github.com/orrery-scheduler/orrery/internal/job"
+import "github.com/orrery-scheduler/orrery/internal/job"
 
 // The cost of an attempt is the capacity that the attempt uses on a member. The configuration counts capacity in slots,
 // one per process, and a process costs [queue.SlotCost].
@@ -16,7 +16,7 @@ const denseCallCost = 1
 // ChargedCost returns how much capacity an attempt of the given cost uses on a member. denseCalls says that the
 // member's operator has set no limit, which makes calls cheaper.
 func ChargedCost(cost int, denseCalls bool) int {
-	if cost == jobs.CallCost && denseCalls {
+	if cost == job.CallCost && denseCalls {
 		return denseCallCost
 	}
 	return cost

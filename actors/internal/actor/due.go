@@ -3,8 +3,9 @@ package actor
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -24,7 +25,7 @@ type FireDue struct {
 // DueItem is the Scheduler's decision about one job, with what the Dispatcher needs to choose members for the job.
 type DueItem struct {
 	Item      *orrerypb.FireItem
-	Placement orrery.Placement
+	Placement placement.Placement
 	Priority  int    // the item with the highest priority is placed first
 	Start     bool   // one of the due times may start immediately, so the item needs members
 	Key       uint64 // spreads the choice of members evenly
@@ -40,7 +41,7 @@ type BurstAhead struct {
 // BackoffElapsed reports that a slot's next attempt is due. From the Scheduler to the Dispatcher.
 type BackoffElapsed struct {
 	Term      uint64
-	Execution orrery.ExecutionID
+	Execution execution.ID
 	Slot      int
 	N         int // the number of the attempt that failed; 0 if the slot waits for its first attempt
 }
@@ -53,15 +54,15 @@ func SpreadKey(due store.DueJob) uint64 {
 // StartsAtOnce reports whether the next execution of a job can get its members in the Fire command that creates it. An
 // execution that waits for other executions, uses resources or fans out over members gets them by a later Assign.
 func StartsAtOnce(catalog *store.Catalog, due store.DueJob) bool {
-	return MayStart(&due.Job, due.Open) && len(catalog.Uses(&due.Job)) == 0 && !jobs.FansOutOver(&due.Job, true)
+	return MayStart(&due.Job, due.Open) && len(catalog.Uses(&due.Job)) == 0 && !job.FansOutOver(&due.Job, true)
 }
 
 // MayStart guesses whether a new execution of a job could start beside the given number of open executions. Apply
 // decides; a wrong guess only costs an Assign, or an unused choice of members.
-func MayStart(job *orrery.Job, open int) bool {
+func MayStart(j *job.Job, open int) bool {
 	if open == 0 {
 		return true
 	}
-	belowLimit := job.MaxParallel == 0 || open < job.MaxParallel
-	return job.Overlap == orrery.OverlapAllow && !job.Ephemeral && belowLimit
+	belowLimit := j.MaxParallel == 0 || open < j.MaxParallel
+	return j.Overlap == job.OverlapAllow && !j.Ephemeral && belowLimit
 }

@@ -1,6 +1,6 @@
 package actor
 
-import "github.com/orrery-scheduler/orrery"
+import "github.com/orrery-scheduler/orrery/internal/placement"
 
 // SessionOpened is emitted by the leader when it gives a member a new session.
 type SessionOpened struct {
@@ -24,10 +24,10 @@ type MemberReported struct {
 	Resources     map[string]int64
 	WatchProblems map[string]string // why the member cannot watch a trigger, by the name of the job
 	RunAs         string
-	OnlySu        string          // see [orrery.Candidate]
-	NoParams      bool            // the member's release cannot run jobs with parameters
-	Missing       orrery.Features // the features that the member's release lacks
-	Sick          bool            // the member's machine cannot finish its writes or start its jobs
+	OnlySu        string             // see [placement.Candidate]
+	NoParams      bool               // the member's release cannot run jobs with parameters
+	Missing       placement.Features // the features that the member's release lacks
+	Sick          bool               // the member's machine cannot finish its writes or start its jobs
 }
 
 // Unwatched is emitted by the leader when it distributes the triggers on files and brokers among the members. It names

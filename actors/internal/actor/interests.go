@@ -1,8 +1,8 @@
 package actor
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -25,7 +25,7 @@ func Interested(e *orrerypb.Event) []string {
 // have waited in a line for resources.
 func interestedInSkip(e *orrerypb.Event) (names []string) {
 	// A repair that is withdrawn may have slots that wait for members.
-	if e.GetLined() || e.GetReason() == string(orrery.ReasonResumed) {
+	if e.GetLined() || e.GetReason() == string(execution.ReasonResumed) {
 		names = append(names, DispatcherName)
 	}
 	if e.GetDueNs() > e.GetAtNs() { // the due time fired early, and may be due again

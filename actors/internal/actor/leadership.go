@@ -3,7 +3,8 @@ package actor
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -23,10 +24,10 @@ type LeadershipGained struct {
 	Boot      time.Duration // the boot-time clock at the moment of Wall
 	LastAt    time.Time     // the latest stamp that earlier leaders have put on a command
 	ClockSet  uint64        // see ClockSet.Index
-	Config    orrery.ClusterConfig
-	Version   uint32             // current version of Apply
-	Newest    orrery.ExecutionID // the latest execution that was created; 0: none
-	LastFence orrery.Fence       // of the latest attempt, or the gap that a restore has left after that
+	Config    job.ClusterConfig
+	Version   uint32          // current version of Apply
+	Newest    execution.ID    // the latest execution that was created; 0: none
+	LastFence execution.Fence // of the latest attempt, or the gap that a restore has left after that
 
 	// Silence is how long after the start of this leadership the lease of a silent member has certainly run out. That
 	// is lost_after, or an earlier and larger value of that setting under which a lease may have been granted.

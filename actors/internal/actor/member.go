@@ -3,7 +3,7 @@ package actor
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -26,7 +26,7 @@ type Member struct {
 	Status      MemberStatus
 	Server      bool
 	Tags        map[string]string // must not be modified
-	Remote      orrery.Remote
+	Remote      placement.Remote
 
 	life WorkerLife // set only for a remote worker, and only in the Roster of a server
 }

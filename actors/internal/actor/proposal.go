@@ -1,7 +1,7 @@
 package actor
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -43,6 +43,6 @@ func TookEffect(m Proposed) bool {
 	if m.Fate != FateApplied {
 		return false
 	}
-	code := orrery.Code(m.Answer.GetCode())
-	return code != orrery.Unavailable && code != orrery.Unknown
+	code := check.Code(m.Answer.GetCode())
+	return code != check.Unavailable && code != check.Unknown
 }

@@ -3,7 +3,8 @@ package actor
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -16,7 +17,7 @@ type ReadBurst struct {
 	ReplyTo string
 	Ref     uint64
 	At      time.Time
-	After   orrery.UID // the last job of the previous page; 0 for the first page
+	After   job.UID // the last job of the previous page; 0 for the first page
 	Limit   int
 }
 
@@ -31,8 +32,8 @@ type BurstRead struct {
 type ReadReady struct {
 	ReplyTo string
 	Ref     uint64
-	After   orrery.ExecutionID // the page begins after this execution
-	Rank    uint32             // the rank of the execution After, which stands for its priority
+	After   execution.ID // the page begins after this execution
+	Rank    uint32       // the rank of the execution After, which stands for its priority
 	Limit   int
 }
 
@@ -46,7 +47,7 @@ type ReadyRead struct {
 type ReadOpen struct {
 	ReplyTo string
 	Ref     uint64
-	After   orrery.ExecutionID // the last execution of the previous page; 0 for the first page
+	After   execution.ID // the last execution of the previous page; 0 for the first page
 	Limit   int
 	Lined   bool // read the executions that wait for resources instead; see [store.State.Lined]
 }
@@ -61,8 +62,8 @@ type OpenRead struct {
 type ReadExecutions struct {
 	ReplyTo string
 	Ref     uint64
-	IDs     []orrery.ExecutionID
-	Slots   map[orrery.ExecutionID][]int // see [store.State.ExecutionsWith]
+	IDs     []execution.ID
+	Slots   map[execution.ID][]int // see [store.State.ExecutionsWith]
 }
 
 // ExecutionsRead answers ReadExecutions. It omits the executions that do not exist.
@@ -137,7 +138,7 @@ type JobRead struct {
 	Record            *orrerypb.JobRecord // the record of Definition
 	State             *orrerypb.JobState
 	Paused            bool
-	Config            orrery.ClusterConfig
+	Config            job.ClusterConfig
 	Catalog           *store.Catalog
 	Version           uint32           // current version of Apply
 	Done              *orrerypb.Answer // the stored answer to ReadJob.Request, if that write has succeeded before

@@ -3,7 +3,7 @@ package actor
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // An unanswered RunAttempt or AttemptDone is repeated once per heartbeat interval, so one lost frame would cost up to a
@@ -23,18 +23,18 @@ type Resend = resend
 
 // resend is the name under which traces and recordings know [Resend].
 type resend struct {
-	fence orrery.Fence
+	fence execution.Fence
 	try   int
 }
 
 // Fence identifies the attempt whose message is to be repeated.
-func (t resend) Fence() orrery.Fence { return t.fence }
+func (t resend) Fence() execution.Fence { return t.fence }
 
 // Resends holds the number of the next try for each attempt whose message is repeated early. It must not be nil.
-type Resends map[orrery.Fence]int
+type Resends map[execution.Fence]int
 
 // Begin sets the timer for a message that is sent for the first time, unless too many messages have such a timer.
-func (r Resends) Begin(env Env, fence orrery.Fence) {
+func (r Resends) Begin(env Env, fence execution.Fence) {
 	if len(r) < MaxEarly {
 		r.arm(env, resend{fence, 1})
 	}

@@ -8,8 +8,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/instrument"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -40,7 +41,7 @@ type Env struct {
 	OnChance func(what string) bool // answers Chance; nil answers false
 	OnSend   func(Message)          // if set, gets each message instead of Sent
 
-	listed orrery.Knobs
+	listed instrument.Knobs
 }
 
 // Message is a message that the actor has sent.
@@ -64,7 +65,7 @@ var Epoch = time.Date(2026, time.March, 2, 12, 0, 0, 0, time.UTC)
 
 // NewEnv returns the world of a member whose machine has been up for an hour. Asking for a knob that is not in listed
 // panics.
-func NewEnv(self string, listed orrery.Knobs) *Env {
+func NewEnv(self string, listed instrument.Knobs) *Env {
 	return &Env{
 		Name: self, Starts: 1, Wall: Epoch, Uptime: time.Hour,
 		Knobs: make(map[string]bool), Probes: make(map[actor.Probe]int), listed: listed,
@@ -216,6 +217,6 @@ func SentTo(sent []Message, member, name string) []any {
 // AttemptRef returns the first attempt of a made-up execution, for tests that care only about the fence.
 func AttemptRef(fence uint64) *orrerypb.AttemptRef {
 	return wire.FromAttempt(
-		orrery.AttemptID{Execution: orrery.ExecutionID(fence + 1000), Slot: 0, N: 1}, orrery.Fence(fence),
+		execution.AttemptID{Execution: execution.ID(fence + 1000), Slot: 0, N: 1}, execution.Fence(fence),
 	)
 }

@@ -4,15 +4,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 // current is like harnessWithSessions, with a state of a version and members of this release.
-func current(t *testing.T, version uint32, job orrery.Job, members ...string) *harness {
+func current(t *testing.T, version uint32, job job.Job, members ...string) *harness {
 	k := newHarness(t, members...)
 	k.offers = true
 	k.lineage = map[string][]uint64{}
@@ -55,7 +57,7 @@ func (k *harness) answering(d time.Duration, names ...string) {
 }
 
 func TestAnAttemptIsSentOnceItsMemberHasAnswered(t *testing.T) {
-	k := current(t, store.Version, orrery.Job{}, "m1")
+	k := current(t, store.Version, job.Job{}, "m1")
 	k.trigger()
 	first := heardBy[*orrerypb.OfferAttempts](k, "m1")
 	if len(first) != 1 || len(k.runs("m1")) != 0 {
@@ -74,17 +76,17 @@ func TestAnAttemptIsSentOnceItsMemberHasAnswered(t *testing.T) {
 }
 
 func TestAbsentMembersCostNoAttempt(t *testing.T) {
-	for name, job := range map[string]orrery.Job{
+	for name, job := range map[string]job.Job{
 		"on any member":  {},
-		"on_lost wait":   {OnLost: orrery.OnLostWait},
-		"on all members": {Targets: orrery.TargetsAll},
+		"on_lost wait":   {OnLost: job.OnLostWait},
+		"on all members": {Targets: placement.TargetsAll},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, there := range []string{"m1", "m2", "m3"} {
 				k := current(t, store.Version, job, "m1", "m2", "m3")
 				id := k.trigger()
 				k.answering(1600*time.Millisecond, there)
-				k.wantSlot(id, 0, orrery.StateRunning, 1, there)
+				k.wantSlot(id, 0, execution.StateRunning, 1, there)
 				all := len(k.runs("m1")) + len(k.runs("m2")) + len(k.runs("m3"))
 				if all != 1 || items.FirstAwaited(k.execution(id)) != 1 {
 					t.Errorf("%d orders were sent for %v, want one to %s", all, k.execution(id), there)
@@ -95,7 +97,7 @@ func TestAbsentMembersCostNoAttempt(t *testing.T) {
 }
 
 func TestWithdrawalsInSeveralEntriesLoseNoMember(t *testing.T) {
-	k := current(t, store.Version, orrery.Job{Targets: orrery.TargetsAll}, "m1", "m2", "m3")
+	k := current(t, store.Version, job.Job{Targets: placement.TargetsAll}, "m1", "m2", "m3")
 	id := k.trigger()
 	k.held = true
 	k.OnChance = func(what string) bool { return what == "dispatcher-batch-of-one" }
@@ -112,12 +114,12 @@ func TestWithdrawalsInSeveralEntriesLoseNoMember(t *testing.T) {
 		k.waiting = k.waiting[1:]
 		k.commit(next, actors.FateApplied)
 	}
-	k.wantSlot(id, 0, orrery.StateRunning, 1, "m1")
-	k.wantSlot(id, 1, orrery.StateRunning, 1, "m2")
+	k.wantSlot(id, 0, execution.StateRunning, 1, "m1")
+	k.wantSlot(id, 1, execution.StateRunning, 1, "m2")
 }
 
 func TestAnAbsentMemberGetsWorkOnceItAnswers(t *testing.T) {
-	k := current(t, store.Version, orrery.Job{}, "m1")
+	k := current(t, store.Version, job.Job{}, "m1")
 	id := k.trigger()
 	k.answering(3 * time.Second)
 	if len(k.execution(id).GetSlots()) != 0 {
@@ -129,7 +131,7 @@ func TestAnAbsentMemberGetsWorkOnceItAnswers(t *testing.T) {
 
 func TestAMemberBehindASlowLinkGetsWork(t *testing.T) {
 	const roundTrip = 2500 * time.Millisecond
-	k := current(t, store.Version, orrery.Job{}, "m1")
+	k := current(t, store.Version, job.Job{}, "m1")
 	k.trigger()
 	for answered, end := 0, k.Uptime+3*roundTrip; k.Uptime < end; k.answering(50 * time.Millisecond) {
 		for offers := heardBy[*orrerypb.OfferAttempts](k, "m1"); answered < len(offers) &&
@@ -141,24 +143,24 @@ func TestAMemberBehindASlowLinkGetsWork(t *testing.T) {
 }
 
 func TestAStalledLeaderBlamesNoMember(t *testing.T) {
-	k := current(t, store.Version, orrery.Job{}, "m1")
+	k := current(t, store.Version, job.Job{}, "m1")
 	id := k.trigger()
 	k.Uptime += 2 * time.Second
 	k.answering(50 * time.Millisecond)
 	k.answering(50*time.Millisecond, "m1")
-	k.wantSlot(id, 0, orrery.StateRunning, 1, "m1")
+	k.wantSlot(id, 0, execution.StateRunning, 1, "m1")
 	if k.Probes[actors.ProbeOfferUnanswered] != 0 {
 		t.Error("m1 counted as absent")
 	}
 }
 
 func TestNoOffersWhereTheyCannotHelp(t *testing.T) {
-	older := current(t, store.Version, orrery.Job{}, "m1")
+	older := current(t, store.Version, job.Job{}, "m1")
 	older.offers = false
 	older.beat("m1")
 	for name, k := range map[string]*harness{
 		"an older member": older,
-		"an older state":  current(t, 5, orrery.Job{}, "m1"),
+		"an older state":  current(t, 5, job.Job{}, "m1"),
 	} {
 		k.trigger()
 		if len(heardBy[*orrerypb.OfferAttempts](k, "m1")) != 0 || len(k.runs("m1")) != 1 {

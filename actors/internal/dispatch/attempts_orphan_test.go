@@ -4,16 +4,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 // runningOnM1 returns a harness whose only member runs an attempt.
 func runningOnM1(
-	t *testing.T, version uint32, job orrery.Job,
-) (*harness, orrery.ExecutionID, *orrerypb.RunAttempt) {
+	t *testing.T, version uint32, job job.Job,
+) (*harness, execution.ID, *orrerypb.RunAttempt) {
 	k := current(t, version, job, "m1")
 	id := k.trigger()
 	k.answering(100*time.Millisecond, "m1")
@@ -37,12 +38,12 @@ func (k *harness) disowns(run *orrerypb.RunAttempt, incarnation uint64) {
 		Attempt:     run.GetAttempt(),
 		Member:      "m1",
 		Incarnation: incarnation,
-		Reason:      string(orrery.ReasonRestarted),
+		Reason:      string(execution.ReasonRestarted),
 	})
 	k.settle()
 }
 
-func (k *harness) cancels(id orrery.ExecutionID, reason orrery.Reason) {
+func (k *harness) cancels(id execution.ID, reason execution.Reason) {
 	k.apply(&orrerypb.Command{
 		Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(id), Reason: string(reason)}},
 	})
@@ -50,14 +51,14 @@ func (k *harness) cancels(id orrery.ExecutionID, reason orrery.Reason) {
 }
 
 func TestARebootEndsAttemptsAtOnce(t *testing.T) {
-	k, id, run := runningOnM1(t, store.Version, orrery.Job{OnLost: orrery.OnLostWait})
+	k, id, run := runningOnM1(t, store.Version, job.Job{OnLost: job.OnLostWait})
 	k.comesAs([]uint64{1, 2})
 	k.disowns(run, 2)
-	k.wantLost(id, orrery.ReasonRestarted)
+	k.wantLost(id, execution.ReasonRestarted)
 }
 
 func TestAnOrphanIsLostWhenItsLeaseHasRunOut(t *testing.T) {
-	k, id, run := runningOnM1(t, store.Version, orrery.Job{})
+	k, id, run := runningOnM1(t, store.Version, job.Job{})
 	k.passing(10 * time.Second)
 	k.disowns(run, 2) // before its first heartbeat
 	k.comesAs([]uint64{2})
@@ -70,12 +71,12 @@ func TestAnOrphanIsLostWhenItsLeaseHasRunOut(t *testing.T) {
 		t.Error("the state does not know the orphan")
 	}
 	k.passing(2*time.Second, "m1")
-	k.wantLost(id, orrery.ReasonSilent)
+	k.wantLost(id, execution.ReasonSilent)
 }
 
 func TestAnOrphanThatWaitsNeedsAPerson(t *testing.T) {
 	for _, version := range []uint32{6, store.Version} {
-		k, id, run := runningOnM1(t, version, orrery.Job{OnLost: orrery.OnLostWait})
+		k, id, run := runningOnM1(t, version, job.Job{OnLost: job.OnLostWait})
 		k.comesAs([]uint64{2})
 		k.passing(time.Minute, "m1")
 		k.depose()
@@ -89,15 +90,15 @@ func TestAnOrphanThatWaitsNeedsAPerson(t *testing.T) {
 		k.Give(actors.MemberChanged{Member: k.roster[0]})
 		k.passing(time.Minute)
 		k.wantLost(id, "")
-		k.cancels(id, orrery.ReasonUser)
-		if x := k.execution(id); orrery.Outcome(x.GetOutcome()) != orrery.OutcomeCancelled {
+		k.cancels(id, execution.ReasonUser)
+		if x := k.execution(id); execution.Outcome(x.GetOutcome()) != execution.OutcomeCancelled {
 			t.Errorf("version %d: after the cancel it is %v", version, x)
 		}
 	}
 }
 
 func TestAnOrphanUsesNoSlotAndCanBeFound(t *testing.T) {
-	k, id, run := runningOnM1(t, store.Version, orrery.Job{OnLost: orrery.OnLostWait})
+	k, id, run := runningOnM1(t, store.Version, job.Job{OnLost: job.OnLostWait})
 	k.comesAs([]uint64{2})
 	k.trigger()
 	k.trigger()
@@ -109,8 +110,8 @@ func TestAnOrphanUsesNoSlotAndCanBeFound(t *testing.T) {
 	if store.IsOrphaned(k.execution(id).GetSlots()[0]) {
 		t.Error("it is still an orphan, although its machine is back")
 	}
-	k.finishes("m1", run, orrery.Result{Succeeded: true})
-	k.wantSlot(id, 0, orrery.StateClosed, 1, "m1")
+	k.finishes("m1", run, execution.Result{Succeeded: true})
+	k.wantSlot(id, 0, execution.StateClosed, 1, "m1")
 }
 
 // deletes tells the leader that a person has deleted m1, which is silent.
@@ -120,10 +121,10 @@ func (k *harness) deletes() {
 }
 
 func TestAPersonRetriesWhatWaitedForADeletedMember(t *testing.T) {
-	job := orrery.Job{OnLost: orrery.OnLostWait, Retry: orrery.Retry{Max: 1}}
+	job := job.Job{OnLost: job.OnLostWait, Retry: job.Retry{Max: 1}}
 	k, id, _ := runningOnM1(t, store.Version, job)
 	k.deletes()
-	if got := orrery.Outcome(k.execution(id).GetOutcome()); got != orrery.OutcomeLost {
+	if got := execution.Outcome(k.execution(id).GetOutcome()); got != execution.OutcomeLost {
 		t.Errorf("the outcome is %q, want lost", got)
 	}
 
@@ -133,8 +134,8 @@ func TestAPersonRetriesWhatWaitedForADeletedMember(t *testing.T) {
 }
 
 func TestOnlyTheCurrentRulesKillForALimit(t *testing.T) {
-	for _, job := range []orrery.Job{
-		{MaxParallel: 5}, {Each: orrery.Each{Shards: 3}, Parallel: orrery.Parallel{N: 1}},
+	for _, job := range []job.Job{
+		{MaxParallel: 5}, {Each: job.Each{Shards: 3}, Parallel: job.Parallel{N: 1}},
 	} {
 		for version, want := range map[uint32]bool{7: false, 8: true} {
 			if _, _, run := runningOnM1(t, version, job); run.GetRestartable() != want {

@@ -4,17 +4,20 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 func TestRunAttemptIsRepeatedUntilAnswered(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{Timeout: time.Minute}, "m1")
+	k := harnessWithSessions(t, job.Job{Timeout: time.Minute}, "m1")
 	k.trigger()
 	r := k.theRun("m1")
 	if r.GetSession() != k.session["m1"] || r.GetTerm() != 1 || r.GetIncarnation() != 1 ||
@@ -35,7 +38,7 @@ func TestRunAttemptIsRepeatedUntilAnswered(t *testing.T) {
 }
 
 func TestTheNextLeaderResumesAssignedAttempts(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	k.trigger()
 	k.trigger()
 	runs := k.runs("m1")
@@ -50,7 +53,7 @@ func TestTheNextLeaderResumesAssignedAttempts(t *testing.T) {
 }
 
 // refuses makes a member refuse the attempt that it received last.
-func (k *harness) refuses(name string, reason orrery.Reason) {
+func (k *harness) refuses(name string, reason execution.Reason) {
 	k.t.Helper()
 	runs := heardBy[*orrerypb.RunAttempt](k, name)
 	if len(runs) == 0 {
@@ -67,7 +70,7 @@ func (k *harness) refuses(name string, reason orrery.Reason) {
 }
 
 func TestAnAttemptOfAnotherIncarnationIsLostAndNotRestarted(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	kept, gone := k.trigger(), k.trigger()
 	runs := k.runs("m1")
 	k.starts("m1", runs[0])
@@ -79,29 +82,29 @@ func TestAnAttemptOfAnotherIncarnationIsLostAndNotRestarted(t *testing.T) {
 	if reported.GetIncarnation() != 1 || reported.GetAttempt().GetExecution() != uint64(gone) {
 		t.Errorf("it received %v, which it could start", reported)
 	}
-	k.refuses("m1", orrery.ReasonRestarted)
+	k.refuses("m1", execution.ReasonRestarted)
 	k.wantLost(kept, "")
-	k.wantLost(gone, orrery.ReasonRestarted)
+	k.wantLost(gone, execution.ReasonRestarted)
 }
 
 func TestAttemptStartedOfAPreviousIncarnationIsIgnored(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	id := k.trigger()
 	r := k.theRun("m1")
 	late := &orrerypb.AttemptStarted{Term: 1, Attempt: r.GetAttempt(), Member: "m1", Incarnation: 1}
 	k.roster[0].Incarnation = 2
 	k.fate = actors.FateRefused // of the loss
 	k.open("m1")
-	k.refuses("m1", orrery.ReasonRestarted)
+	k.refuses("m1", execution.ReasonRestarted)
 	k.Give(late)
 	k.fate = actors.FateApplied
 	k.passing(2*time.Second, "m1")
-	k.refuses("m1", orrery.ReasonRestarted)
-	k.wantLost(id, orrery.ReasonRestarted)
+	k.refuses("m1", execution.ReasonRestarted)
+	k.wantLost(id, execution.ReasonRestarted)
 }
 
 func TestARefusedAttemptIsLostImmediately(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
+	k := harnessWithSessions(t, job.Job{Retry: job.Retry{Max: 1}}, "m1")
 	id := k.trigger()
 	r := k.theRun("m1")
 	refused := &orrerypb.AttemptRefused{
@@ -117,34 +120,34 @@ func TestARefusedAttemptIsLostImmediately(t *testing.T) {
 	refused.Member = "m1"
 	k.Give(refused)
 	k.settle()
-	k.wantLost(id, orrery.ReasonRefused)
+	k.wantLost(id, execution.ReasonRefused)
 }
 
 // An attempt that certainly never started is placed again, and uses no retry.
 func TestUnstartedAttemptsArePlacedAgain(t *testing.T) {
 	for name, tt := range map[string]struct {
 		before func(k *harness) // what happens to the attempt on m1
-		lost   orrery.Reason    // "": it is placed again
+		lost   execution.Reason // "": it is placed again
 	}{
-		"its member refuses it": {before: func(k *harness) { k.refuses("m1", orrery.ReasonRefused) }},
+		"its member refuses it": {before: func(k *harness) { k.refuses("m1", execution.ReasonRefused) }},
 		"its member has restarted, and knows that it never began": {before: func(k *harness) {
 			k.restart("m1")
-			k.refuses("m1", orrery.ReasonRefused)
+			k.refuses("m1", execution.ReasonRefused)
 		}},
 		"its member has restarted, and does not know": {
-			lost: orrery.ReasonRestarted,
+			lost: execution.ReasonRestarted,
 			before: func(k *harness) {
 				k.restart("m1")
-				k.refuses("m1", orrery.ReasonRestarted)
+				k.refuses("m1", execution.ReasonRestarted)
 			},
 		},
 		"it was sent, and its member is silent": {
-			lost:   orrery.ReasonSilent,
+			lost:   execution.ReasonSilent,
 			before: func(k *harness) { k.passing(31*time.Second, "m2") },
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			k := upToDate(t, orrery.Job{}, "m1")
+			k := upToDate(t, job.Job{}, "m1")
 			id := k.trigger()
 			k.theRun("m1")
 			k.roster = append(k.roster, actors.Member{Name: "m2", Incarnation: 1})
@@ -155,7 +158,7 @@ func TestUnstartedAttemptsArePlacedAgain(t *testing.T) {
 				k.wantLost(id, tt.lost)
 				return
 			}
-			k.wantSlot(id, 0, orrery.StateRunning, 1, "m2")
+			k.wantSlot(id, 0, execution.StateRunning, 1, "m2")
 		})
 	}
 }
@@ -172,8 +175,8 @@ func (k *harness) restart(name string) {
 
 // An attempt that this leader assigned and never sent needs no confirmation from its member.
 func TestUnsentAttemptsArePlacedAgain(t *testing.T) {
-	for _, onLost := range []orrery.OnLost{orrery.OnLostRetry, orrery.OnLostWait} {
-		k := upToDate(t, orrery.Job{Targets: orrery.TargetsAll, OnLost: onLost}, "m1")
+	for _, onLost := range []job.OnLost{job.OnLostRetry, job.OnLostWait} {
+		k := upToDate(t, job.Job{Targets: placement.TargetsAll, OnLost: onLost}, "m1")
 		for range 2 {
 			k.trigger()
 		}
@@ -185,27 +188,27 @@ func TestUnsentAttemptsArePlacedAgain(t *testing.T) {
 		k.Give(actors.MemberChanged{Member: k.roster[1]})
 		k.open("m2")
 		k.passing(32*time.Second, "m2")
-		k.wantSlot(id, 0, orrery.StateRunning, 1, "m2")
+		k.wantSlot(id, 0, execution.StateRunning, 1, "m2")
 	}
 }
 
 func TestALossThatWasNotDecidedIsProposedAgain(t *testing.T) {
 	for name, fate := range map[string]actors.Fate{"refused": actors.FateRefused, "unknown": actors.FateUnknown} {
 		t.Run(name, func(t *testing.T) {
-			k := harnessWithSessions(t, orrery.Job{}, "m1")
+			k := harnessWithSessions(t, job.Job{}, "m1")
 			id := k.trigger()
 			k.fate = fate
 			k.passing(40 * time.Second)
 			k.wantLost(id, "")
 			k.fate = actors.FateApplied
 			k.passing(time.Second)
-			k.wantLost(id, orrery.ReasonSilent)
+			k.wantLost(id, execution.ReasonSilent)
 		})
 	}
 }
 
 func TestALossOfUnknownFateIsNeverTakenBack(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
+	k := harnessWithSessions(t, job.Job{Retry: job.Retry{Max: 1}}, "m1")
 	id := k.trigger()
 	k.fate = actors.FateUnknown
 	k.passing(32 * time.Second)
@@ -219,7 +222,7 @@ func TestALossOfUnknownFateIsNeverTakenBack(t *testing.T) {
 	k.passing(2*time.Second, "m1")
 	k.fate = actors.FateApplied
 	k.passing(2*time.Second, "m1")
-	k.wantLost(id, orrery.ReasonSilent)
+	k.wantLost(id, execution.ReasonSilent)
 	if runs := k.runs("m1"); len(runs) != 0 {
 		t.Errorf("it was sent %v", runs)
 	}
@@ -236,7 +239,7 @@ func TestAResultIsAcknowledgedOnlyFromACommittedFinish(t *testing.T) {
 		"it changed nothing": {actors.Proposed{Fate: actors.FateApplied, Answer: &orrerypb.Answer{}}, true},
 		"the entry was of another leadership": {
 			actors.Proposed{
-				Fate: actors.FateApplied, Answer: &orrerypb.Answer{Code: string(orrery.Unavailable)},
+				Fate: actors.FateApplied, Answer: &orrerypb.Answer{Code: string(check.Unavailable)},
 			}, false,
 		},
 		"it was refused":                     {actors.Proposed{Fate: actors.FateRefused}, false},
@@ -244,12 +247,12 @@ func TestAResultIsAcknowledgedOnlyFromACommittedFinish(t *testing.T) {
 		"it was proposed and is not decided": {actors.Proposed{Ref: 1 << 40}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			k := harnessWithSessions(t, orrery.Job{}, "m1")
+			k := harnessWithSessions(t, job.Job{}, "m1")
 			k.trigger()
 			r := k.theRun("m1")
 			k.held = true
-			k.finishes("m1", r, orrery.Result{Succeeded: true})
-			k.finishes("m1", r, orrery.Result{Succeeded: true})
+			k.finishes("m1", r, execution.Result{Succeeded: true})
+			k.finishes("m1", r, execution.Result{Succeeded: true})
 			if len(k.waiting) != 1 {
 				t.Fatalf("proposed %v", k.waiting)
 			}
@@ -275,14 +278,14 @@ func TestAResultIsAcknowledgedOnlyFromACommittedFinish(t *testing.T) {
 }
 
 func TestALateResultIsAttachedAndAcknowledged(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	id := k.trigger()
 	r := k.theRun("m1")
 	k.passing(40 * time.Second)
-	k.finishes("m1", r, orrery.Result{Succeeded: true})
+	k.finishes("m1", r, execution.Result{Succeeded: true})
 	x := k.execution(id)
 	a := x.GetSlots()[0].GetAttempts()[0]
-	if !a.GetLate() || !a.GetResult().GetSucceeded() || orrery.Outcome(x.GetOutcome()) != orrery.OutcomeLost {
+	if !a.GetLate() || !a.GetResult().GetSucceeded() || execution.Outcome(x.GetOutcome()) != execution.OutcomeLost {
 		t.Errorf("the execution is %v", x)
 	}
 	if len(heardBy[*orrerypb.AttemptDoneAck](k, "m1")) != 1 {
@@ -291,14 +294,14 @@ func TestALateResultIsAttachedAndAcknowledged(t *testing.T) {
 }
 
 func TestResultsDuringAFinishShareTheNext(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1", "m2")
+	k := harnessWithSessions(t, job.Job{}, "m1", "m2")
 	for range 3 {
 		k.trigger()
 	}
 	runs := append(k.runs("m1"), k.runs("m2")...)
 	k.held = true
 	for _, r := range runs {
-		k.finishes("m1", r, orrery.Result{Succeeded: true})
+		k.finishes("m1", r, execution.Result{Succeeded: true})
 	}
 	if len(k.waiting) != 1 || len(k.waiting[0].Command.GetFinish().GetItems()) != 1 {
 		t.Fatalf("proposed %v", k.waiting)
@@ -313,7 +316,7 @@ func TestResultsDuringAFinishShareTheNext(t *testing.T) {
 }
 
 func TestAWaitingResultTravelsWithTheNextFire(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	k.trigger()
 	k.trigger()
 	for _, r := range k.runs("m1") {
@@ -354,7 +357,7 @@ func (l *entrySink) ProposeLocal(_, _ uint64, entry *orrerypb.Entry) {
 }
 
 func TestAResultTravelsWithTheNextAssign(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	k.member("m1").Report.Capacity = 2 * queue.SlotCost
 	for range 4 {
 		k.trigger()
@@ -380,7 +383,7 @@ func TestAResultTravelsWithTheNextAssign(t *testing.T) {
 }
 
 func TestACancelIsRepeatedUntilTheAttemptEnds(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	id := k.trigger()
 	r := k.theRun("m1")
 	k.starts("m1", r)
@@ -398,36 +401,36 @@ func TestACancelIsRepeatedUntilTheAttemptEnds(t *testing.T) {
 	if reported := heardBy[*orrerypb.CancelAttempt](k, "m1"); len(reported) == 0 || reported[0].GetReason() != "user" {
 		t.Errorf("by the next leader it received %v", reported)
 	}
-	k.finishes("m1", r, orrery.Result{Reason: orrery.ReasonUser})
+	k.finishes("m1", r, execution.Result{Reason: execution.ReasonUser})
 	k.forget()
 	k.passing(2*time.Second, "m1")
 	if reported := heardBy[*orrerypb.CancelAttempt](k, "m1"); len(reported) != 0 {
 		t.Errorf("ended, it received %v", reported)
 	}
-	if o := k.execution(id).GetOutcome(); orrery.Outcome(o) != orrery.OutcomeCancelled {
+	if o := k.execution(id).GetOutcome(); execution.Outcome(o) != execution.OutcomeCancelled {
 		t.Errorf("the outcome is %d", o)
 	}
 }
 
 func TestStraysAreCancelledIfTheyCouldOverlap(t *testing.T) {
-	atLeastOnce := orrery.Job{Retry: orrery.Retry{Max: 1}, Delivery: orrery.DeliveryAtLeastOnce}
+	atLeastOnce := job.Job{Retry: job.Retry{Max: 1}, Delivery: job.DeliveryAtLeastOnce}
 	for name, tt := range map[string]struct {
-		job       orrery.Job
-		then      func(k *harness, id orrery.ExecutionID)
+		job       job.Job
+		then      func(k *harness, id execution.ID)
 		cancelled bool
 	}{
-		"a retry follows":              {orrery.Job{Retry: orrery.Retry{Max: 1}}, nil, true},
-		"the next execution may begin": {orrery.Job{Overlap: orrery.OverlapSkip}, nil, true},
-		"no other start can follow":    {orrery.Job{}, nil, false},
+		"a retry follows":              {job.Job{Retry: job.Retry{Max: 1}}, nil, true},
+		"the next execution may begin": {job.Job{Overlap: job.OverlapSkip}, nil, true},
+		"no other start can follow":    {job.Job{}, nil, false},
 		"two at once do no harm":       {atLeastOnce, nil, false},
-		"its execution was cancelled": {atLeastOnce, func(k *harness, id orrery.ExecutionID) {
+		"its execution was cancelled": {atLeastOnce, func(k *harness, id execution.ID) {
 			k.apply(&orrerypb.Command{
 				Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(id), Reason: "user"}},
 			})
 		}, true},
 		"its version is forgotten": {
-			orrery.Job{},
-			func(k *harness, id orrery.ExecutionID) { k.put(orrery.Job{DisplayName: "another"}) },
+			job.Job{},
+			func(k *harness, id execution.ID) { k.put(job.Job{DisplayName: "another"}) },
 			true,
 		},
 	} {
@@ -447,7 +450,7 @@ func TestStraysAreCancelledIfTheyCouldOverlap(t *testing.T) {
 			if got := len(reported) >= 2; got != tt.cancelled {
 				t.Errorf("it received %v", reported)
 			}
-			k.finishes("m1", r, orrery.Result{Reason: orrery.ReasonSilent})
+			k.finishes("m1", r, execution.Result{Reason: execution.ReasonSilent})
 			k.forget()
 			k.passing(2*time.Second, "m1")
 			if reported := heardBy[*orrerypb.CancelAttempt](k, "m1"); len(reported) != 0 {
@@ -460,7 +463,7 @@ func TestStraysAreCancelledIfTheyCouldOverlap(t *testing.T) {
 // An attempt gets the current values of its job's secrets, and of no others.
 func TestAnAttemptGetsCurrentSecrets(t *testing.T) {
 	ann := &orrerypb.Author{Who: "ann", From: "10.0.0.9", Member: "m1"}
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	admin := &orrerypb.Author{Who: "eve", Admin: true}
 	set := func(name, sealed string, forAdmins bool) {
 		a := k.apply(&orrerypb.Command{

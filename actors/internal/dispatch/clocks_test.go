@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -244,7 +244,7 @@ func TestALeaderWithoutTheTimeFindsIt(t *testing.T) {
 			}
 			maps.Copy(k.up, c.up)
 			k.Give(actors.LeadershipGained{
-				Term: 1, Boot: k.Uptime, LastAt: k.Wall.Add(c.last), Config: orrery.ClusterConfig{},
+				Term: 1, Boot: k.Uptime, LastAt: k.Wall.Add(c.last), Config: job.ClusterConfig{},
 			})
 			if k.d.Lead().Clock.Known() || len(k.decided) != 0 {
 				t.Fatalf("at once it is %v, and %v was decided", k.d.Lead().Clock, k.decided)

@@ -4,15 +4,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 func TestLateOrDuplicateMessagesChangeNothing(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	k.trigger()
 	k.passing(2*time.Second, "m1")
 	k.forget()
@@ -27,15 +28,15 @@ func TestLateOrDuplicateMessagesChangeNothing(t *testing.T) {
 }
 
 func TestADeposedDispatcherForgetsEverything(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
+	k := harnessWithSessions(t, job.Job{Retry: job.Retry{Max: 1}}, "m1")
 	k.trigger()
 	k.held = true
-	k.finishes("m1", k.theRun("m1"), orrery.Result{Succeeded: true})
+	k.finishes("m1", k.theRun("m1"), execution.Result{Succeeded: true})
 	k.Give(actors.LeadershipLost{Term: 1})
 	k.forget()
 	k.Pass(time.Minute)
 	k.commit(k.waiting[0], actors.FateApplied)
-	k.finishes("m1", &orrerypb.RunAttempt{Attempt: actortest.AttemptRef(1)}, orrery.Result{})
+	k.finishes("m1", &orrerypb.RunAttempt{Attempt: actortest.AttemptRef(1)}, execution.Result{})
 	known := len(k.d.Members().All()) + count(k.d.Attempts().Table.All()) + count(k.d.Lead().Pending())
 	if len(k.Sent)+len(k.said)+len(k.Armed)+known != 0 {
 		t.Errorf("it sent %v and %v, %d timers are armed", k.Sent, k.said, len(k.Armed))
@@ -43,7 +44,7 @@ func TestADeposedDispatcherForgetsEverything(t *testing.T) {
 }
 
 func TestADispatcherTakesOverPagesOfAttempts(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
+	k := harnessWithSessions(t, job.Job{Retry: job.Retry{Max: 1}}, "m1")
 	var held []*orrerypb.HeldAttempt
 	for range leadership.PageSize + 10 {
 		k.Give(k.heartbeatWithSlots("m1", 2*leadership.PageSize))

@@ -4,15 +4,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 func TestBootJobsRunAfterTheDrainOfTheirMember(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{Schedule: "@reboot"}, "m1")
+	k := harnessWithSessions(t, job.Job{Schedule: "@reboot"}, "m1")
 	k.apply(&orrerypb.Command{
 		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
 	})

@@ -5,17 +5,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/queue"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 // putDue writes n jobs like the given one, which are next due at an instant.
-func (k *harness) putDue(n int, name string, job orrery.Job, at time.Time) {
+func (k *harness) putDue(n int, name string, job job.Job, at time.Time) {
 	k.t.Helper()
 	for i := range n {
 		job.Name = fmt.Sprint(name, i)
@@ -38,15 +40,15 @@ func (k *harness) delete(name string, settle *orrerypb.Decision) {
 	}
 }
 
-func callOf(url string) orrery.Job {
-	return orrery.Job{Executor: orrery.ExecutorHTTP, ExecutorConfig: map[string]string{"url": url}}
+func callOf(url string) job.Job {
+	return job.Job{Executor: option.ExecutorHTTP, ExecutorConfig: map[string]string{"url": url}}
 }
 
 // dueAt returns what the Scheduler decides at an instant.
 func (k *harness) dueAt(at time.Time) actors.FireDue {
 	env := k.schedulerAt(at)
 	ref := asked[actors.ReadDue](k.t, env).Ref
-	env.Give(actors.DueRead{Ref: ref, Jobs: k.state.DueAt(at, 0, orrery.MaxFires), Config: k.state.Config()})
+	env.Give(actors.DueRead{Ref: ref, Jobs: k.state.DueAt(at, 0, schedule.MaxFires), Config: k.state.Config()})
 	fire := asked[actors.FireDue](k.t, env)
 	fire.Ref = 1
 	return fire
@@ -54,7 +56,7 @@ func (k *harness) dueAt(at time.Time) actors.FireDue {
 
 // harnessBeforeBurst returns members that prepare calls, and a whole second that is one to two seconds away.
 func harnessBeforeBurst(t *testing.T, members ...string) (*harness, time.Time) {
-	k := harnessWithSessions(t, orrery.Job{}, members...)
+	k := harnessWithSessions(t, job.Job{}, members...)
 	for _, name := range members {
 		k.member(name).Report.PreparesCalls, k.member(name).Report.DefaultSlots = true, true
 	}
@@ -119,7 +121,7 @@ func TestAForecastLeavesOutWhatCannotConnect(t *testing.T) {
 	k.putDue(2, "secret", callOf(`http://{{secret "host"}}/`), at)
 	k.putDue(2, "later", callOf("http://later.example"), at.Add(time.Second))
 	k.putDue(2, "elsewhere", elsewhere, at)
-	k.putDue(2, "command", orrery.Job{Executor: orrery.ExecutorShell}, at)
+	k.putDue(2, "command", job.Job{Executor: option.ExecutorShell}, at)
 	k.Give(actors.BurstAhead{Term: k.term, At: at})
 	k.passUntil(at.Add(-burstLead))
 	if got := fmt.Sprint(k.expected("m1"), k.expected("old")); got != "map[http://a.example:1] map[]" {
@@ -146,7 +148,7 @@ func TestAnEditAfterTheForecastWins(t *testing.T) {
 func TestTheSchedulerAnnouncesEachBurstOnce(t *testing.T) {
 	k, at := harnessBeforeBurst(t)
 	read := func() actors.DueRead {
-		return k.ask(actors.ReadDue{Now: k.Wall, Limit: orrery.MaxFires}).(actors.DueRead)
+		return k.ask(actors.ReadDue{Now: k.Wall, Limit: schedule.MaxFires}).(actors.DueRead)
 	}
 	k.putDue(1, "sooner", callOf("http://a.example"), at.Add(-time.Millisecond))
 	k.putDue(store.MinBurst-1, "call", callOf("http://a.example"), at)

@@ -4,9 +4,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -38,7 +39,7 @@ func (k *harness) seenAfter(d time.Duration) (latest *orrerypb.SeenWorker) {
 }
 
 func TestTheLeaderRecordsAnAbsenceOnce(t *testing.T) {
-	k := remoteHarness(t, orrery.Job{}, "w1")
+	k := remoteHarness(t, job.Job{}, "w1")
 	var life actor.WorkerLife
 	life.SetLink("192.0.2.7", time.Time{})
 	began := wire.Nanos(k.Wall)
@@ -61,16 +62,16 @@ func TestTheLeaderRecordsAnAbsenceOnce(t *testing.T) {
 func TestAWorkerIsForgottenOnlyWhenAwayAndIdle(t *testing.T) {
 	for name, c := range map[string]struct {
 		runs      bool
-		onLost    orrery.OnLost
+		onLost    job.OnLost
 		stays     time.Duration
 		forgotten bool
 	}{
 		"idle":                      {stays: 9 * time.Second, forgotten: true},
 		"until its attempt is lost": {runs: true, stays: 29 * time.Second, forgotten: true},
-		"its attempt waits":         {runs: true, onLost: orrery.OnLostWait, stays: 5 * time.Minute},
+		"its attempt waits":         {runs: true, onLost: job.OnLostWait, stays: 5 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
-			k := remoteHarness(t, orrery.Job{Tags: inBerlin, OnLost: c.onLost}, "w1")
+			k := remoteHarness(t, job.Job{Tags: inBerlin, OnLost: c.onLost}, "w1")
 			if c.runs {
 				k.trigger()
 				k.theRun("w1")
@@ -87,7 +88,7 @@ func TestAWorkerIsForgottenOnlyWhenAwayAndIdle(t *testing.T) {
 }
 
 func TestANewLeaderGivesAnOverdueWorkerTimeToReturn(t *testing.T) {
-	k := remoteHarness(t, orrery.Job{}, "w1")
+	k := remoteHarness(t, job.Job{}, "w1")
 	yesterday := wire.Nanos(k.Wall.Add(-24 * time.Hour))
 	k.setWorker(
 		actors.MemberFailed, lifeOf(&orrerypb.WorkerRecord{AwaySinceNs: yesterday, ForgetAfterNs: int64(time.Hour)}),
@@ -104,7 +105,7 @@ func TestANewLeaderGivesAnOverdueWorkerTimeToReturn(t *testing.T) {
 }
 
 func TestADrainInTheStateNeedsNoHelpFromTheWorker(t *testing.T) {
-	k := remoteHarness(t, orrery.Job{Tags: inBerlin}, "w1")
+	k := remoteHarness(t, job.Job{Tags: inBerlin}, "w1")
 	k.setWorker(actors.MemberAlive, lifeOf(&orrerypb.WorkerRecord{Drained: true}))
 	k.trigger()
 	k.passing(3*time.Second, "m1", "w1")
@@ -119,7 +120,7 @@ func TestADrainInTheStateNeedsNoHelpFromTheWorker(t *testing.T) {
 }
 
 func TestARunOnAllWaitsForTheWorkersThatReturnFromAnOutage(t *testing.T) {
-	k := remoteHarness(t, orrery.Job{Tags: inBerlin, Targets: orrery.TargetsAll}, "w1", "w2", "w3")
+	k := remoteHarness(t, job.Job{Tags: inBerlin, Targets: placement.TargetsAll}, "w1", "w2", "w3")
 	link := func(status actors.MemberStatus, names ...string) {
 		for _, name := range names {
 			k.listed(name).Status = status

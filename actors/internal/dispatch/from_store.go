@@ -1,12 +1,13 @@
 package dispatch
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/clocks"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/duties"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/placing"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -20,7 +21,7 @@ import (
 func (d *Dispatcher) happened(m actor.Happened) {
 	d.lead.Archives = m.Archives
 	for _, e := range m.Events {
-		execution := orrery.ExecutionID(e.GetExecution())
+		execution := execution.ID(e.GetExecution())
 		switch e.GetKind() {
 		case store.EventExecutionCreated:
 			d.placing.Tracker.Created(execution)
@@ -58,7 +59,7 @@ func (d *Dispatcher) happened(m actor.Happened) {
 		case store.EventWatchesChanged:
 			d.watches.Invalidate()
 		case store.EventJobPut:
-			d.attempts.Edits.JobEdited(e.GetJob(), orrery.UID(e.GetUid()))
+			d.attempts.Edits.JobEdited(e.GetJob(), job.UID(e.GetUid()))
 		case store.EventConfigSet:
 			d.attempts.Edits.ReadConfig()
 		case store.EventVersionRaised:
@@ -99,9 +100,9 @@ func (d *Dispatcher) catalogChanged(catalog *store.Catalog) {
 // executionsRead passes each execution that was requested from the Store to the parts of the Dispatcher. For an
 // execution that no longer exists, the parts get the zero value.
 func (d *Dispatcher) executionsRead(found []store.JobExecution) {
-	byID := make(map[orrery.ExecutionID]store.JobExecution, len(found))
+	byID := make(map[execution.ID]store.JobExecution, len(found))
 	for _, je := range found {
-		byID[orrery.ExecutionID(je.Execution.GetId())] = je
+		byID[execution.ID(je.Execution.GetId())] = je
 	}
 	for _, id := range d.reads.Answered() {
 		je := byID[id]

@@ -8,10 +8,12 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -204,10 +206,10 @@ func (k *harness) apply(c *orrerypb.Command) *orrerypb.Answer {
 }
 
 // put writes a job.
-func (k *harness) put(job orrery.Job) {
+func (k *harness) put(job job.Job) {
 	k.t.Helper()
 	job.Name = cmp.Or(job.Name, "job")
-	job.Executor = cmp.Or(job.Executor, orrery.ExecutorShell)
+	job.Executor = cmp.Or(job.Executor, option.ExecutorShell)
 	former, _ := k.state.InForce(job.Name)
 	a := k.apply(&orrerypb.Command{
 		Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: wire.FromJob(job), Base: former.Base()}},
@@ -219,9 +221,9 @@ func (k *harness) put(job orrery.Job) {
 }
 
 // trigger asks for an execution of the job.
-func (k *harness) trigger() orrery.ExecutionID { return k.triggerJob("job") }
+func (k *harness) trigger() execution.ID { return k.triggerJob("job") }
 
-func (k *harness) triggerJob(name string) orrery.ExecutionID {
+func (k *harness) triggerJob(name string) execution.ID {
 	k.t.Helper()
 	a := k.apply(&orrerypb.Command{Body: &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{
 		Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: name}},
@@ -230,7 +232,7 @@ func (k *harness) triggerJob(name string) orrery.ExecutionID {
 		k.t.Fatal(a)
 	}
 	k.settle()
-	return orrery.ExecutionID(a.GetExecution())
+	return execution.ID(a.GetExecution())
 }
 
 // lead gives the leadership, and the time of one heartbeat when wait is set.
@@ -375,7 +377,7 @@ func (k *harness) starts(name string, r *orrerypb.RunAttempt) {
 	k.settle()
 }
 
-func (k *harness) finishes(name string, r *orrerypb.RunAttempt, result orrery.Result) {
+func (k *harness) finishes(name string, r *orrerypb.RunAttempt, result execution.Result) {
 	k.Give(&orrerypb.AttemptDone{
 		Member:      name,
 		Incarnation: k.incarnationOf(name),
@@ -388,32 +390,32 @@ func (k *harness) finishes(name string, r *orrerypb.RunAttempt, result orrery.Re
 	k.settle()
 }
 
-func (k *harness) execution(id orrery.ExecutionID) *orrerypb.ExecutionRecord {
+func (k *harness) execution(id execution.ID) *orrerypb.ExecutionRecord {
 	k.t.Helper()
-	read := k.state.Executions([]orrery.ExecutionID{id})
+	read := k.state.Executions([]execution.ID{id})
 	if len(read) != 1 {
 		k.t.Fatalf("no execution %d", id)
 	}
 	return read[0].Execution
 }
 
-func (k *harness) wantSlot(id orrery.ExecutionID, slot int, state orrery.State, n int, member string) {
+func (k *harness) wantSlot(id execution.ID, slot int, state execution.State, n int, member string) {
 	k.t.Helper()
 	slots := k.execution(id).GetSlots()
 	if slot >= len(slots) {
 		k.t.Fatalf("execution %d has %d slots, want slot %d", id, len(slots), slot)
 	}
-	if s := slots[slot]; orrery.State(s.GetState()) != state || int(s.GetN()) != n || s.GetMember() != member {
+	if s := slots[slot]; execution.State(s.GetState()) != state || int(s.GetN()) != n || s.GetMember() != member {
 		k.t.Errorf("slot %d is %v, want attempt %d on %s in state %d", slot, s, n, member, state)
 	}
 }
 
 // wantLost checks the reason of a slot's newest lost attempt; "" means none.
-func (k *harness) wantLost(id orrery.ExecutionID, reason orrery.Reason) {
+func (k *harness) wantLost(id execution.ID, reason execution.Reason) {
 	k.t.Helper()
 	got := ""
 	for _, a := range k.execution(id).GetSlots()[0].GetAttempts() {
-		if orrery.Outcome(a.GetOutcome()) == orrery.OutcomeLost {
+		if execution.Outcome(a.GetOutcome()) == execution.OutcomeLost {
 			got = a.GetReason()
 		}
 	}
@@ -423,7 +425,7 @@ func (k *harness) wantLost(id orrery.ExecutionID, reason orrery.Reason) {
 }
 
 // harnessWithSessions is a harness with members in session, all collected.
-func harnessWithSessions(t *testing.T, job orrery.Job, members ...string) *harness {
+func harnessWithSessions(t *testing.T, job job.Job, members ...string) *harness {
 	k := newHarness(t, members...)
 	k.put(job)
 	k.lead()

@@ -5,9 +5,9 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -38,8 +38,8 @@ func (k *harness) watches(member string) *orrerypb.Watches {
 	return lists[k.member(member)]
 }
 
-func (k *harness) strays(member string) map[orrery.Fence]*attempts.Stray {
-	all := *private[map[*members.Member]map[orrery.Fence]*attempts.Stray](k.d.Attempts().Strays, "byMember")
+func (k *harness) strays(member string) map[execution.Fence]*attempts.Stray {
+	all := *private[map[*members.Member]map[execution.Fence]*attempts.Stray](k.d.Attempts().Strays, "byMember")
 	return all[k.member(member)]
 }
 
@@ -47,7 +47,7 @@ func (k *harness) strays(member string) map[orrery.Fence]*attempts.Stray {
 type waitQueue interface {
 	Lines() int
 	HasSlots() bool
-	WithSlots() []orrery.ExecutionID
+	WithSlots() []execution.ID
 }
 
 func (k *harness) queue() waitQueue {
@@ -55,11 +55,11 @@ func (k *harness) queue() waitQueue {
 }
 
 // waitingSlots returns how many slots of an execution are in the queue.
-func (k *harness) waitingSlots(id orrery.ExecutionID) int {
+func (k *harness) waitingSlots(id execution.ID) int {
 	return reflect.ValueOf(k.queue()).MethodByName("Slots").Call([]reflect.Value{reflect.ValueOf(id)})[0].Len()
 }
 
 // inLine reports whether an execution is in a line for resources.
-func (k *harness) inLine(id orrery.ExecutionID) bool {
+func (k *harness) inLine(id execution.ID) bool {
 	return field(k.queue(), "runs").MapIndex(reflect.ValueOf(id)).IsValid()
 }

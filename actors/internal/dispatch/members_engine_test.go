@@ -3,7 +3,9 @@ package dispatch_test
 import (
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -13,8 +15,8 @@ func TestOnlyContainersAvoidAMemberThatHasRefusedOne(t *testing.T) {
 	k.apply(&orrerypb.Command{
 		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
 	})
-	k.put(orrery.Job{Executor: orrery.ExecutorDocker, ExecutorConfig: map[string]string{"image": "none"}})
-	k.put(orrery.Job{Name: "script"})
+	k.put(job.Job{Executor: option.ExecutorDocker, ExecutorConfig: map[string]string{"image": "none"}})
+	k.put(job.Job{Name: "script"})
 	k.lead()
 	k.open("m1")
 	k.open("m2")
@@ -24,7 +26,7 @@ func TestOnlyContainersAvoidAMemberThatHasRefusedOne(t *testing.T) {
 		broken, working = working, broken
 	}
 	k.cannotStart(broken, k.theRun(broken))
-	k.wantSlot(refused, 0, orrery.StateRunning, 1, working)
-	k.wantSlot(k.triggerJob("script"), 0, orrery.StateRunning, 1, broken)
-	k.wantSlot(k.trigger(), 0, orrery.StateRunning, 1, working)
+	k.wantSlot(refused, 0, execution.StateRunning, 1, working)
+	k.wantSlot(k.triggerJob("script"), 0, execution.StateRunning, 1, broken)
+	k.wantSlot(k.trigger(), 0, execution.StateRunning, 1, working)
 }

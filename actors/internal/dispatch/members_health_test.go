@@ -4,15 +4,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/health"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 // harnessWithRefusals is a harness with the one member m1, and a state that places refused attempts again.
 func harnessWithRefusals(t *testing.T) *harness {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	k.raiseToLatest()
 	return k
 }
@@ -37,7 +38,7 @@ func (k *harness) cannotStart(name string, r *orrerypb.RunAttempt) {
 	k.forget()
 	k.Give(&orrerypb.AttemptDone{
 		Member: name, Incarnation: k.incarnationOf(name), Attempt: r.GetAttempt(), Refused: true,
-		Result: &orrerypb.Result{Reason: string(orrery.ReasonStartFailed)},
+		Result: &orrerypb.Result{Reason: string(execution.ReasonStartFailed)},
 	})
 	k.settle()
 	k.Pass(finishEvery)
@@ -45,17 +46,17 @@ func (k *harness) cannotStart(name string, r *orrerypb.RunAttempt) {
 }
 
 func TestWorkWaitsForAHealthyMember(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1", "m2")
+	k := harnessWithSessions(t, job.Job{}, "m1", "m2")
 	k.beatSick("m1")
 	for range 2 { // each has two slots
-		k.wantSlot(k.trigger(), 0, orrery.StateRunning, 1, "m2")
+		k.wantSlot(k.trigger(), 0, execution.StateRunning, 1, "m2")
 	}
 	waiting := k.trigger()
 	if runs := k.runs("m1"); runs != nil || !k.d.Members().IsSlow(k.d.Members().Find("m1")) {
 		t.Fatalf("the sick member got %v, or is a good choice as the next leader", runs)
 	}
 	k.beat("m1")
-	k.wantSlot(waiting, 0, orrery.StateRunning, 1, "m1")
+	k.wantSlot(waiting, 0, execution.StateRunning, 1, "m1")
 }
 
 func TestASickMemberGetsARefusedAttemptAfterAPause(t *testing.T) {
@@ -69,7 +70,7 @@ func TestASickMemberGetsARefusedAttemptAfterAPause(t *testing.T) {
 	k.Pass(2 * time.Second)
 	k.settle()
 	k.theRun("m1")
-	k.wantSlot(id, 0, orrery.StateRunning, 1, "m1")
+	k.wantSlot(id, 0, execution.StateRunning, 1, "m1")
 }
 
 func TestRefusalsAreBoundedAcrossLeaders(t *testing.T) {
@@ -82,5 +83,5 @@ func TestRefusalsAreBoundedAcrossLeaders(t *testing.T) {
 		k.open("m1")
 		k.cannotStart("m1", k.theRun("m1"))
 	}
-	k.wantSlot(id, 0, orrery.StateClosed, 1, "m1")
+	k.wantSlot(id, 0, execution.StateClosed, 1, "m1")
 }

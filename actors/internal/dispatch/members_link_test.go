@@ -7,9 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -66,7 +67,7 @@ func TestAMemberBehindAPoorLinkGetsWorkLast(t *testing.T) {
 		"all links are bad":  {m1: "SSSSS", m2: "SSSSS"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			k := harnessWithSessions(t, orrery.Job{}, "s1", "m1", "m2")
+			k := harnessWithSessions(t, job.Job{}, "s1", "m1", "m2")
 			good := strings.Repeat(".", len(c.m1))
 			k.crossing(map[string]string{"s1": good, "m1": c.m1, "m2": c.m2 + good[len(c.m2):]})
 			for range 4 { // each has two slots
@@ -86,7 +87,7 @@ func TestAMemberBehindAPoorLinkGetsWorkLast(t *testing.T) {
 }
 
 func TestNobodyWaitsForAMemberBehindAPoorLink(t *testing.T) {
-	k := current(t, store.Version, orrery.Job{Targets: orrery.TargetsAll}, "m1", "m2")
+	k := current(t, store.Version, job.Job{Targets: placement.TargetsAll}, "m1", "m2")
 	k.crossing(map[string]string{"m1": "SSSS", "m2": "...."})
 	k.trigger()
 	k.answering(100*time.Millisecond, "m2")
@@ -149,7 +150,7 @@ func TestAFewOrdersAreRepeatedEarly(t *testing.T) {
 	for _, c := range "abcdefghijkl" {
 		names = append(names, string(c))
 	}
-	k := harnessWithSessions(t, orrery.Job{Targets: orrery.TargetsAll}, names...)
+	k := harnessWithSessions(t, job.Job{Targets: placement.TargetsAll}, names...)
 	orders := func() (n int) {
 		for _, name := range names {
 			n += len(heardBy[*orrerypb.RunAttempt](k, name))
@@ -165,7 +166,7 @@ func TestAFewOrdersAreRepeatedEarly(t *testing.T) {
 }
 
 func TestALoneServerPrefersTheRemoteWorkerWithAGoodLink(t *testing.T) {
-	k := remoteHarness(t, orrery.Job{Tags: inBerlin}, "w1", "w2")
+	k := remoteHarness(t, job.Job{Tags: inBerlin}, "w1", "w2")
 	k.crossing(map[string]string{"w1": ".SSSS", "w2": "....."})
 	k.trigger()
 	k.trigger()

@@ -4,12 +4,12 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 func TestAReportOfAnEarlierTermIsReplaced(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	wantReport := func(sick bool) {
 		t.Helper()
 		reported := slices.ContainsFunc(k.TakenEvents(), func(e any) bool {

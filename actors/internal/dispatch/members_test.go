@@ -5,22 +5,24 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/message"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 func TestAMemberThatLagsGetsWorkLast(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1", "m2")
+	k := harnessWithSessions(t, job.Job{}, "m1", "m2")
 	k.lagging = []string{"m1"}
 	k.beat("m1")
 	for _, want := range []string{"m2", "m2", "m1"} { // each has two slots
-		k.wantSlot(k.trigger(), 0, orrery.StateRunning, 1, want)
+		k.wantSlot(k.trigger(), 0, execution.StateRunning, 1, want)
 	}
 }
 
 func TestNothingRemainsOfAWorkerThatIsRemovedWhileAway(t *testing.T) {
-	k := remoteHarness(t, orrery.Job{}, "w1")
+	k := remoteHarness(t, job.Job{}, "w1")
 	beat := k.heartbeat("w1")
 	beat.Boot = "first"
 	beat.RunAs = "shop"
@@ -46,7 +48,7 @@ func TestNothingRemainsOfAWorkerThatIsRemovedWhileAway(t *testing.T) {
 }
 
 func TestAForgottenMemberHasNotLeft(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{Targets: orrery.TargetsAll, OnLost: orrery.OnLostWait}, "m1", "busy")
+	k := harnessWithSessions(t, job.Job{Targets: placement.TargetsAll, OnLost: job.OnLostWait}, "m1", "busy")
 	id := k.trigger()
 	k.starts("busy", k.theRun("busy"))
 	for _, name := range []string{"busy", "idle"} {
@@ -56,7 +58,7 @@ func TestAForgottenMemberHasNotLeft(t *testing.T) {
 		k.Give(message.MemberForgotten{Name: name})
 	}
 	k.passing(2*k.d.Lead().Config.LostAfter, "m1")
-	k.wantSlot(id, 0, orrery.StateRunning, 1, "busy")
+	k.wantSlot(id, 0, execution.StateRunning, 1, "busy")
 	if k.member("idle") != nil {
 		t.Error("the leader keeps a forgotten member without attempts")
 	}

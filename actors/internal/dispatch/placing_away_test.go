@@ -5,13 +5,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/message"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 func TestARunOnAllMembersNamesThoseThatItLeavesOut(t *testing.T) {
-	job := orrery.Job{Targets: orrery.TargetsAll, Tags: inBerlin}
+	job := job.Job{Targets: placement.TargetsAll, Tags: inBerlin}
 	for name, start := range map[string]func(*harness){
 		"by hand": func(k *harness) { k.trigger() },
 		"when due": func(k *harness) {
@@ -35,7 +37,7 @@ func TestARunOnAllMembersNamesThoseThatItLeavesOut(t *testing.T) {
 		k.Give(message.MemberForgotten{Name: "deleted"})
 		k.passing(15*time.Second, "m1", "present") // until "away" is no longer expected back
 		start(k)
-		x := k.execution(orrery.ExecutionID(k.state.Meta().GetLastExecution()))
+		x := k.execution(execution.ID(k.state.Meta().GetLastExecution()))
 		if len(x.GetSlots()) != 1 || !slices.Equal(x.Absent, []string{"away", "failed"}) || x.AbsentCount != 2 {
 			t.Errorf("%s: the execution is %v", name, x)
 		}
@@ -43,23 +45,23 @@ func TestARunOnAllMembersNamesThoseThatItLeavesOut(t *testing.T) {
 }
 
 func TestALeaderThatWasFrozenLeavesNoMemberOut(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{Targets: orrery.TargetsAll}, "m1", "m2")
+	k := harnessWithSessions(t, job.Job{Targets: placement.TargetsAll}, "m1", "m2")
 	k.passing(20*time.Second, "m1", "m2")
 	k.Sleep(15 * time.Second)
 	k.beat("m1")
 	id := k.trigger()
 	k.passing(time.Second, "m1", "m2")
-	k.wantSlot(id, 1, orrery.StateRunning, 1, "m2")
+	k.wantSlot(id, 1, execution.StateRunning, 1, "m2")
 }
 
 func TestAMemberThatIsBackInTimeJoinsARunOnAll(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{Targets: orrery.TargetsAll}, "m1", "m2", "m3")
+	k := harnessWithSessions(t, job.Job{Targets: placement.TargetsAll}, "m1", "m2", "m3")
 	k.raiseToLatest()
 	k.passing(5*time.Second, "m1")
 	id := k.trigger()
-	k.wantSlot(id, 0, orrery.StateRunning, 1, "m1")
+	k.wantSlot(id, 0, execution.StateRunning, 1, "m1")
 	k.passing(2*time.Second, "m1", "m3")
-	k.wantSlot(id, 1, orrery.StateRunning, 1, "m3")
+	k.wantSlot(id, 1, execution.StateRunning, 1, "m3")
 	if run := k.runs("m3")[0]; run.Index != 1 || run.Total != 1 {
 		t.Errorf("the late member has position %d of %d", run.Index, run.Total)
 	}

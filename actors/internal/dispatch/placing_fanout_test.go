@@ -6,10 +6,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -39,7 +41,7 @@ func (k *harness) newRuns() (runs []sentRun) {
 }
 
 func (k *harness) succeeds(r sentRun) {
-	k.finishes(r.member, r.RunAttempt, orrery.Result{Succeeded: true})
+	k.finishes(r.member, r.RunAttempt, execution.Result{Succeeded: true})
 }
 
 // wantSent checks the new attempts, each as "job index/total values".
@@ -61,17 +63,17 @@ func (k *harness) wantSent(want ...string) []sentRun {
 }
 
 // allAtOnce returns a job whose items leave no slot free.
-func allAtOnce(items int) orrery.Job {
-	return orrery.Job{Each: orrery.Each{Shards: items}, Parallel: orrery.Parallel{N: items}}
+func allAtOnce(items int) job.Job {
+	return job.Job{Each: job.Each{Shards: items}, Parallel: job.Parallel{N: items}}
 }
 
 func TestItemsStartInOrderWithTheirValues(t *testing.T) {
 	k := resourceHarness(t, nil, "m1", "m2")
-	job := orrery.Job{
-		Each:     orrery.Each{Name: "c", List: []string{`{"id":1}`, `{"id":2}`, `{"id":3}`}},
-		Parallel: orrery.Parallel{N: 2},
+	j := job.Job{
+		Each:     job.Each{Name: "c", List: []string{`{"id":1}`, `{"id":2}`, `{"id":3}`}},
+		Parallel: job.Parallel{N: 2},
 	}
-	k.put(job.WithParams(orrery.Params{"id": {From: "c.id"}}))
+	k.put(j.WithParams(job.Params{"id": {From: "c.id"}}))
 	id := k.trigger()
 	runs := k.wantSent(`job 0/3 map[c:{"id":1} id:1]`, `job 1/3 map[c:{"id":2} id:2]`)
 	if runs[0].member == runs[1].member {
@@ -80,21 +82,21 @@ func TestItemsStartInOrderWithTheirValues(t *testing.T) {
 	k.succeeds(runs[1])
 	k.succeeds(k.wantSent(`job 2/3 map[c:{"id":3} id:3]`)[0])
 	k.succeeds(runs[0])
-	if x := k.execution(id); orrery.Outcome(x.Outcome) != orrery.OutcomeSucceeded || k.waitingSlots(id) > 0 {
+	if x := k.execution(id); execution.Outcome(x.Outcome) != execution.OutcomeSucceeded || k.waitingSlots(id) > 0 {
 		t.Errorf("the execution is %v, and %d slots wait", x, k.waitingSlots(id))
 	}
 }
 
 func TestAnItemIsLeasedIfItsLossLetsAnotherStart(t *testing.T) {
-	two, one := orrery.Each{Shards: 2}, orrery.Parallel{N: 1}
+	two, one := job.Each{Shards: 2}, job.Parallel{N: 1}
 	for name, tt := range map[string]struct {
-		job    orrery.Job
+		job    job.Job
 		leased [2]bool
 	}{
-		"only the last has no successor": {orrery.Job{Each: two, Parallel: one}, [2]bool{true, false}},
+		"only the last has no successor": {job.Job{Each: two, Parallel: one}, [2]bool{true, false}},
 		"all start at once":              {job: allAtOnce(2)},
-		"stop_after skips the next":      {job: orrery.Job{Each: two, Parallel: one, StopAfter: 1}},
-		"the job waits for its member":   {job: orrery.Job{Each: two, Parallel: one, OnLost: orrery.OnLostWait}},
+		"stop_after skips the next":      {job: job.Job{Each: two, Parallel: one, StopAfter: 1}},
+		"the job waits for its member":   {job: job.Job{Each: two, Parallel: one, OnLost: job.OnLostWait}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := resourceHarness(t, nil, "m1")
@@ -117,7 +119,7 @@ func TestItemsGiveWayToOtherRuns(t *testing.T) {
 	for priority, next := range map[int]string{0: "other 0/1", -1: "job 2/9"} {
 		k := resourceHarness(t, nil, "m1")
 		k.put(allAtOnce(9))
-		k.put(orrery.Job{Name: "other", Priority: priority})
+		k.put(job.Job{Name: "other", Priority: priority})
 		k.trigger()
 		runs := k.wantSent("job 0/9", "job 1/9")
 		k.triggerJob("other")
@@ -128,9 +130,9 @@ func TestItemsGiveWayToOtherRuns(t *testing.T) {
 
 func TestItemsLeaveASlotToRunsOfTheirPriority(t *testing.T) {
 	k := resourceHarness(t, nil, "m1")
-	k.put(orrery.Job{Each: orrery.Each{Shards: 3}})
-	k.put(orrery.Job{Name: "same"})
-	k.put(orrery.Job{Name: "lower", Priority: -1})
+	k.put(job.Job{Each: job.Each{Shards: 3}})
+	k.put(job.Job{Name: "same"})
+	k.put(job.Job{Name: "lower", Priority: -1})
 	k.trigger()
 	first := k.wantSent("job 0/3")[0]
 	k.triggerJob("lower")
@@ -145,7 +147,7 @@ func TestItemsLeaveASlotToRunsOfTheirPriority(t *testing.T) {
 func TestOneItemRunsHoweverManyRunsWait(t *testing.T) {
 	k := resourceHarness(t, nil, "m1")
 	k.put(allAtOnce(9))
-	k.put(orrery.Job{Name: "other"})
+	k.put(job.Job{Name: "other"})
 	k.trigger()
 	runs := k.wantSent("job 0/9", "job 1/9")
 	k.triggerJob("other")
@@ -158,7 +160,7 @@ func TestOneItemRunsHoweverManyRunsWait(t *testing.T) {
 func TestItemsAreNotKeptBackByARunWithoutMembers(t *testing.T) {
 	k := resourceHarness(t, nil, "m1")
 	k.put(allAtOnce(3))
-	k.put(orrery.Job{Name: "nowhere", Tags: map[string]string{"role": "none"}})
+	k.put(job.Job{Name: "nowhere", Tags: map[string]string{"role": "none"}})
 	k.triggerJob("nowhere")
 	k.trigger()
 	k.wantSent("job 0/3", "job 1/3")
@@ -166,7 +168,7 @@ func TestItemsAreNotKeptBackByARunWithoutMembers(t *testing.T) {
 
 func TestEachItemUsesItsOwnResources(t *testing.T) {
 	k := resourceHarness(t, amounts{"db": 2}, "m1", "m2")
-	k.put(orrery.Job{Each: orrery.Each{Shards: 4}, Uses: amounts{"db": 1}})
+	k.put(job.Job{Each: job.Each{Shards: 4}, Uses: amounts{"db": 1}})
 	k.trigger()
 	k.succeeds(k.wantSent("job 0/4", "job 1/4")[1])
 	k.wantSent("job 2/4")
@@ -181,7 +183,7 @@ func TestEachItemUsesItsOwnResources(t *testing.T) {
 
 func TestANewLeaderPlacesTheItemsThatAreDue(t *testing.T) {
 	k := resourceHarness(t, nil, "m1")
-	k.put(orrery.Job{Each: orrery.Each{Shards: 2}, Parallel: orrery.Parallel{N: 1}})
+	k.put(job.Job{Each: job.Each{Shards: 2}, Parallel: job.Parallel{N: 1}})
 	k.trigger()
 	first := k.wantSent("job 0/2")[0]
 	k.Give(actors.LeadershipLost{Term: k.term})
@@ -195,7 +197,7 @@ func TestANewLeaderPlacesTheItemsThatAreDue(t *testing.T) {
 
 func TestAnItemWhoseAssignFailedIsPlacedAgain(t *testing.T) {
 	k := resourceHarness(t, nil, "m1")
-	k.put(orrery.Job{Each: orrery.Each{Shards: 2}, Parallel: orrery.Parallel{N: 1}})
+	k.put(job.Job{Each: job.Each{Shards: 2}, Parallel: job.Parallel{N: 1}})
 	id := k.trigger()
 	k.wantSent("job 0/2")
 	k.fate = actors.FateRefused
@@ -246,7 +248,7 @@ func TestAnOlderMemberGetsNoItems(t *testing.T) {
 
 func TestARollPassesOverAnAbsentMember(t *testing.T) {
 	k := resourceHarness(t, nil, "m1", "m2", "m3")
-	k.put(orrery.Job{Targets: orrery.TargetsAll, Parallel: orrery.Parallel{N: 1}})
+	k.put(job.Job{Targets: placement.TargetsAll, Parallel: job.Parallel{N: 1}})
 	id := k.trigger()
 	first := k.wantSent("job 0/3")[0]
 	k.passing(10*time.Second, "m1", "m3")
@@ -256,7 +258,7 @@ func TestARollPassesOverAnAbsentMember(t *testing.T) {
 	k.passing(3*time.Second, "m1", "m3")
 	k.succeeds(k.wantSent("job 2/3")[0])
 	x := k.execution(id)
-	if orrery.Outcome(x.Outcome) != orrery.OutcomeLost || x.Reason != string(orrery.ReasonUnplaced) {
+	if execution.Outcome(x.Outcome) != execution.OutcomeLost || x.Reason != string(execution.ReasonUnplaced) {
 		t.Errorf("the execution is %v", x)
 	}
 }
@@ -274,7 +276,7 @@ func TestARollNamesTheMembersThatAreAway(t *testing.T) {
 		drain.Executors = actor.NoExecutor
 		k.Give(drain)
 		workers := map[string]string{"server": "false"}
-		k.put(orrery.Job{Targets: orrery.TargetsAll, Tags: workers, StopAfter: 1, Uses: uses})
+		k.put(job.Job{Targets: placement.TargetsAll, Tags: workers, StopAfter: 1, Uses: uses})
 		k.trigger()
 		away := k.decided[len(k.decided)-1].GetAssign().Items[0].Slots[0].Place.Away
 		if !slices.Equal(away, []string{"drains", "failed", "silent"}) {
@@ -289,7 +291,7 @@ func TestCancellingAnItemStopsNoOther(t *testing.T) {
 	id := k.trigger()
 	second := k.wantSent("job 0/2", "job 1/2")[1].Attempt
 	k.Give(actors.Happened{Events: []*orrerypb.Event{
-		{Kind: store.EventCancelling, Execution: uint64(id), Attempt: second, Reason: string(orrery.ReasonUser)},
+		{Kind: store.EventCancelling, Execution: uint64(id), Attempt: second, Reason: string(execution.ReasonUser)},
 	}})
 	if sent := heardBy[*orrerypb.CancelAttempt](k, "m1"); len(sent) != 1 || sent[0].Attempt.Slot != 1 {
 		t.Errorf("cancelled %v", sent)
@@ -298,16 +300,16 @@ func TestCancellingAnItemStopsNoOther(t *testing.T) {
 
 // Allocations count all that is decoded, copied, encoded and emitted, in the state and in the Dispatcher.
 func TestTheCostOfARunIsLinearInItsItems(t *testing.T) {
-	jobs := map[string]orrery.Job{
+	jobs := map[string]job.Job{
 		"all at once": {},
-		"in parallel": {Parallel: orrery.Parallel{N: 3}},
+		"in parallel": {Parallel: job.Parallel{N: 3}},
 		"in a line":   {Uses: amounts{"db": 1}},
 	}
-	for name, job := range jobs {
+	for name, j := range jobs {
 		cost := func(items int) float64 {
 			k := resourceHarness(t, amounts{"db": 3}, "m1", "m2")
-			job.Each = orrery.Each{Shards: items}
-			k.put(job)
+			j.Each = job.Each{Shards: items}
+			k.put(j)
 			return testing.AllocsPerRun(1, func() {
 				id, ended := k.trigger(), 0
 				for runs := k.newRuns(); len(runs) > 0; runs = k.newRuns() {

@@ -3,7 +3,7 @@ package dispatch_test
 import (
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -31,8 +31,8 @@ func (k *harness) downgrade(name string) {
 	k.Give(older)
 }
 
-func takesASecret() orrery.Job {
-	return orrery.Job{Name: "child", Needs: []orrery.Need{{Job: "job"}}, Params: orrery.Params{"token": {Secret: true}}}
+func takesASecret() job.Job {
+	return job.Job{Name: "child", Needs: []job.Need{{Job: "job"}}, Params: job.Params{"token": {Secret: true}}}
 }
 
 func TestASecretResultWaitsForAMemberThatSealsIt(t *testing.T) {
@@ -40,7 +40,7 @@ func TestASecretResultWaitsForAMemberThatSealsIt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			k := resourceHarness(t, amounts{"db": 1}, "m1")
 			k.downgrade("m1")
-			k.put(orrery.Job{Uses: uses})
+			k.put(job.Job{Uses: uses})
 			k.put(takesASecret())
 			id := k.trigger()
 			if !k.execution(id).GetReady() || len(k.decidedAssigns()) > 0 {
@@ -64,7 +64,7 @@ func (k *harness) decidedAssigns() (all []*orrerypb.Assign) {
 func TestAnAttemptThatAnOlderLeaderMisplacedIsTakenBack(t *testing.T) {
 	k := resourceHarness(t, nil, "m1")
 	k.downgrade("m1")
-	k.put(orrery.Job{})
+	k.put(job.Job{})
 	k.put(takesASecret())
 	slot := &orrerypb.SlotAssignment{N: 1, Place: &orrerypb.Place{Member: "m1", Incarnation: k.incarnationOf("m1")}}
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_Assign{Assign: &orrerypb.Assign{Items: []*orrerypb.AssignItem{

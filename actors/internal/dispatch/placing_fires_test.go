@@ -5,24 +5,26 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/queue"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 // callsOfAMember is how many calls the two slots of a member in the harness hold.
-const callsOfAMember = 2 * queue.SlotCost / jobs.CallCost
+const callsOfAMember = 2 * queue.SlotCost / job.CallCost
 
 // overloaded returns a harness in which 10 calls more than fit on m1 have just been decided, with results arriving at
 // a rate. A command is due too.
 func overloaded(t *testing.T, perSecond int) *harness {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	at := k.Wall.Add(time.Second).Truncate(time.Second)
 	k.putDue(callsOfAMember+10, "call", callOf("http://a.example"), at)
-	k.putDue(1, "command", orrery.Job{Executor: orrery.ExecutorShell, Tags: map[string]string{"site": "none"}}, at)
+	k.putDue(1, "command", job.Job{Executor: option.ExecutorShell, Tags: map[string]string{"site": "none"}}, at)
 	k.passUntil(at)
 	k.forget()
 	*private[int](k.d.Attempts().Results, "perSecond") = perSecond
@@ -42,7 +44,7 @@ func (k *harness) wantFired(executions, sent, answers int) {
 
 func (k *harness) finishAll(runs []*orrerypb.RunAttempt) {
 	for _, r := range runs {
-		k.finishes("m1", r, orrery.Result{Succeeded: true})
+		k.finishes("m1", r, execution.Result{Succeeded: true})
 	}
 }
 
@@ -105,8 +107,8 @@ func TestAssignedCallsDoNotSeemToFillTheirMember(t *testing.T) {
 	k.held = true
 	k.trigger()
 	k.commit(k.waiting[0], actors.FateApplied) // the execution is not read yet
-	if load := k.member("m1").Load; load != jobs.CallCost {
-		t.Errorf("the load is %d, want %d", load, jobs.CallCost)
+	if load := k.member("m1").Load; load != job.CallCost {
+		t.Errorf("the load is %d, want %d", load, job.CallCost)
 	}
 }
 
@@ -132,14 +134,14 @@ func TestTheRateOfResultsIsCountedAtEachTick(t *testing.T) {
 }
 
 func TestCommandsAndUrgentCallsOvertakeUnderOverload(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{})
+	k := harnessWithSessions(t, job.Job{})
 	urgent := callOf("http://a.example")
 	urgent.Priority = 1
 	at := k.Wall.Add(time.Second).Truncate(time.Second)
-	k.putDue(12*orrery.MaxFires, "call", callOf("http://a.example"), at)
+	k.putDue(12*schedule.MaxFires, "call", callOf("http://a.example"), at)
 	k.putDue(1, "urgent", urgent, at)
-	k.putDue(1, "command", orrery.Job{Executor: orrery.ExecutorShell}, at.Add(time.Second))
-	k.putDue(1, "later", orrery.Job{Executor: orrery.ExecutorShell}, at.Add(time.Hour))
+	k.putDue(1, "command", job.Job{Executor: option.ExecutorShell}, at.Add(time.Second))
+	k.putDue(1, "later", job.Job{Executor: option.ExecutorShell}, at.Add(time.Hour))
 
 	env := k.schedulerAt(k.Wall)
 	read := asked[actors.ReadDue](t, env)

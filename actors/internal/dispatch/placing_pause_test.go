@@ -4,9 +4,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -21,7 +24,7 @@ func (k *harness) pauseMember(name string, d time.Duration) {
 		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
 	})
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: &orrerypb.WriteNamed{
-		Named: wire.FromPause(orrery.Pause{
+		Named: wire.FromPause(pause.Pause{
 			Name:    "patch",
 			From:    k.Wall,
 			Until:   k.Wall.Add(d),
@@ -33,7 +36,7 @@ func (k *harness) pauseMember(name string, d time.Duration) {
 
 func TestAPausedMemberGetsNoWork(t *testing.T) {
 	for knob, want := range map[string]int{"": 0, actors.KnobPlaceOnPausedMember: 1} {
-		k := harnessWithSessions(t, orrery.Job{}, "m1", "m2")
+		k := harnessWithSessions(t, job.Job{}, "m1", "m2")
 		k.Knobs[knob] = knob != ""
 		k.pauseMember("m1", time.Minute)
 		k.Give(actors.MemberChanged{Member: actors.Member{Name: "m2", Incarnation: 1, Tags: map[string]string{}}})
@@ -46,7 +49,7 @@ func TestAPausedMemberGetsNoWork(t *testing.T) {
 }
 
 func TestAMemberWithUnknownTagsMayBePaused(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1", "m2")
+	k := harnessWithSessions(t, job.Job{}, "m1", "m2")
 	k.pauseMember("m1", time.Minute)
 	k.trigger()
 	if len(k.runs("m2")) > 0 {
@@ -62,19 +65,19 @@ func TestAMemberWithUnknownTagsMayBePaused(t *testing.T) {
 }
 
 func TestARetryWaitsForAPausedMember(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
+	k := harnessWithSessions(t, job.Job{Retry: job.Retry{Max: 1}}, "m1")
 	id := k.trigger()
 	k.pauseMember("m1", 5*time.Second)
-	k.finishes("m1", k.theRun("m1"), orrery.Result{Reason: orrery.ReasonExit})
+	k.finishes("m1", k.theRun("m1"), execution.Result{Reason: execution.ReasonExit})
 	k.Give(actors.BackoffElapsed{Term: k.term, Execution: id, N: 1})
 	k.passing(4*time.Second, "m1")
-	k.wantSlot(id, 0, orrery.StateBackoff, 1, "m1")
+	k.wantSlot(id, 0, execution.StateBackoff, 1, "m1")
 	k.passing(2*time.Second, "m1")
-	k.wantSlot(id, 0, orrery.StateRunning, 2, "m1")
+	k.wantSlot(id, 0, execution.StateRunning, 2, "m1")
 }
 
 func TestAPlacementThatAPauseOvertakesIsRefused(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	k.held = true
 	id := k.trigger()
 	k.pauseMember("m1", time.Minute)
@@ -87,7 +90,7 @@ func TestAPlacementThatAPauseOvertakesIsRefused(t *testing.T) {
 }
 
 func TestBootJobsRunAfterThePauseOfTheirMember(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{Schedule: "@reboot"}, "m1")
+	k := harnessWithSessions(t, job.Job{Schedule: "@reboot"}, "m1")
 	k.pauseMember("m1", 5*time.Second)
 	k.machine = map[string]string{"m1": "patched"}
 	k.open("m1")
@@ -102,22 +105,22 @@ func TestBootJobsRunAfterThePauseOfTheirMember(t *testing.T) {
 }
 
 func TestAPinnedRetryOutlastsThePauseOfItsMember(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{
-		Targets: orrery.TargetsAll,
-		Retry:   orrery.Retry{Max: 1, Backoff: orrery.Backoff{Max: time.Second}},
+	k := harnessWithSessions(t, job.Job{
+		Targets: placement.TargetsAll,
+		Retry:   job.Retry{Max: 1, Backoff: job.Backoff{Max: time.Second}},
 	}, "m1")
 	id := k.trigger()
 	k.pauseMember("m1", time.Minute)
-	k.finishes("m1", k.theRun("m1"), orrery.Result{Reason: orrery.ReasonExit})
+	k.finishes("m1", k.theRun("m1"), execution.Result{Reason: execution.ReasonExit})
 	for range 62 {
 		k.Give(actors.BackoffElapsed{Term: k.term, Execution: id, N: 1})
 		k.passing(time.Second, "m1")
 	}
-	k.wantSlot(id, 0, orrery.StateRunning, 2, "m1")
+	k.wantSlot(id, 0, execution.StateRunning, 2, "m1")
 }
 
 func TestMembersArePausedByTheStampOfAFire(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	k.Wall = k.Wall.Add(time.Millisecond) // the Dispatcher's time does not follow
 	k.pauseMember("m1", time.Minute)
 	eligible := k.d.Attempts().Eligibility
@@ -127,13 +130,13 @@ func TestMembersArePausedByTheStampOfAFire(t *testing.T) {
 }
 
 func TestAnUnsentAttemptIsWithdrawnFromAPausedMember(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{Targets: orrery.TargetsAll}, "m1")
+	k := harnessWithSessions(t, job.Job{Targets: placement.TargetsAll}, "m1")
 	k.trigger()
 	k.trigger()
 	waits, runs := k.trigger(), k.runs("m1") // it has two slots
 	k.pauseMember("m1", 5*time.Second)
 	for _, run := range runs {
-		k.finishes("m1", run, orrery.Result{Succeeded: true})
+		k.finishes("m1", run, execution.Result{Succeeded: true})
 	}
 	k.forget()
 	k.passing(4*time.Second, "m1")
@@ -141,11 +144,11 @@ func TestAnUnsentAttemptIsWithdrawnFromAPausedMember(t *testing.T) {
 		t.Fatal("it was sent in the pause")
 	}
 	k.passing(2*time.Second, "m1")
-	k.wantSlot(waits, 0, orrery.StateRunning, 1, "m1")
+	k.wantSlot(waits, 0, execution.StateRunning, 1, "m1")
 }
 
 func TestANewLeaderTakesAnAttemptBackFromAPausedMember(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	id := k.trigger()
 	run := k.theRun("m1") // it never arrives
 	k.pauseMember("m1", time.Hour)
@@ -169,7 +172,7 @@ func TestANewLeaderTakesAnAttemptBackFromAPausedMember(t *testing.T) {
 func TestAJobForAllWaitsBrieflyForUnknownTags(t *testing.T) {
 	web := map[string]string{"role": "web"}
 	for _, arrive := range []bool{true, false} {
-		k := harnessWithSessions(t, orrery.Job{Tags: web, Targets: orrery.TargetsAll}, "m1", "m2")
+		k := harnessWithSessions(t, job.Job{Tags: web, Targets: placement.TargetsAll}, "m1", "m2")
 		k.Give(actors.MemberChanged{Member: actors.Member{Name: "m1", Incarnation: 1, Tags: web}})
 		k.trigger()
 		if arrive {
@@ -186,7 +189,7 @@ func TestAJobForAllWaitsBrieflyForUnknownTags(t *testing.T) {
 
 func TestBootJobsWaitForTheTagsOfAServer(t *testing.T) {
 	web := map[string]string{"role": "web"}
-	k := harnessWithSessions(t, orrery.Job{Schedule: "@reboot", Tags: web}, "m1")
+	k := harnessWithSessions(t, job.Job{Schedule: "@reboot", Tags: web}, "m1")
 	k.apply(&orrerypb.Command{
 		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
 	})

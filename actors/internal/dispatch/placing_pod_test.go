@@ -4,7 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -12,12 +13,12 @@ import (
 // The member has two slots, half of the least that one has by default.
 func TestPodsLeaveRoomForCommands(t *testing.T) {
 	const pods = 250
-	k := harnessWithSessions(t, orrery.Job{Executor: orrery.ExecutorShell}, "m1")
+	k := harnessWithSessions(t, job.Job{Executor: option.ExecutorShell}, "m1")
 	k.apply(&orrerypb.Command{
 		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
 	})
 	at := k.Wall.Add(time.Second).Truncate(time.Second)
-	k.putDue(pods, "pod", orrery.Job{Executor: orrery.ExecutorKubernetes}, at)
+	k.putDue(pods, "pod", job.Job{Executor: option.ExecutorKubernetes}, at)
 	k.passUntil(at)
 	k.Give(k.dueAt(at))
 	k.settle()
@@ -29,9 +30,9 @@ func TestPodsLeaveRoomForCommands(t *testing.T) {
 
 // The state of the harness is older than the built-in executor.
 func TestAPluginNamedKubernetesTakesASlot(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	at := k.Wall.Add(time.Second).Truncate(time.Second)
-	k.putDue(5, "plugin", orrery.Job{Executor: orrery.ExecutorKubernetes}, at)
+	k.putDue(5, "plugin", job.Job{Executor: option.ExecutorKubernetes}, at)
 	k.passUntil(at)
 	k.Give(k.dueAt(at))
 	k.settle()

@@ -10,10 +10,14 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/queue"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -47,7 +51,7 @@ func resourceHarness(t testing.TB, capacities amounts, members ...string) *harne
 func (k *harness) setCapacity(name string, n int64) {
 	k.apply(&orrerypb.Command{
 		Body: &orrerypb.Command_WriteNamed{
-			WriteNamed: &orrerypb.WriteNamed{Named: wire.FromResource(orrery.Resource{Name: name, Capacity: n})},
+			WriteNamed: &orrerypb.WriteNamed{Named: wire.FromResource(placement.Resource{Name: name, Capacity: n})},
 		},
 	})
 	k.Give(actors.CatalogChanged{Catalog: k.state.Catalog()})
@@ -55,14 +59,14 @@ func (k *harness) setCapacity(name string, n int64) {
 }
 
 // use runs a new job that uses these amounts.
-func (k *harness) use(uses amounts) orrery.ExecutionID {
+func (k *harness) use(uses amounts) execution.ID {
 	name := fmt.Sprint("user", k.state.Meta().GetLastExecution())
-	k.put(orrery.Job{Name: name, Uses: uses})
+	k.put(job.Job{Name: name, Uses: uses})
 	return k.triggerJob(name)
 }
 
 // end ends the running attempts of an execution.
-func (k *harness) end(id orrery.ExecutionID, succeeded bool) {
+func (k *harness) end(id execution.ID, succeeded bool) {
 	for i, slot := range k.execution(id).Slots {
 		ref := &orrerypb.AttemptRef{Execution: uint64(id), Slot: uint32(i), N: slot.N, Fence: slot.Fence}
 		k.apply(&orrerypb.Command{
@@ -76,14 +80,14 @@ func (k *harness) end(id orrery.ExecutionID, succeeded bool) {
 	k.settle()
 }
 
-func (k *harness) running() (ids []orrery.ExecutionID) {
+func (k *harness) running() (ids []execution.ID) {
 	for _, x := range k.state.Assigned(0, 1000) {
-		ids = append(ids, orrery.ExecutionID(x.Execution.Id))
+		ids = append(ids, execution.ID(x.Execution.Id))
 	}
 	return ids
 }
 
-func (k *harness) wantRunning(ids ...orrery.ExecutionID) {
+func (k *harness) wantRunning(ids ...execution.ID) {
 	k.t.Helper()
 	if got := k.running(); !slices.Equal(got, ids) {
 		k.t.Errorf("%v run, want %v", got, ids)
@@ -93,7 +97,7 @@ func (k *harness) wantRunning(ids ...orrery.ExecutionID) {
 func TestALockIsServedByPriorityAndAge(t *testing.T) {
 	k := resourceHarness(t, amounts{"db": 1}, "m1", "m2")
 	first, second := k.use(amounts{"db": 1}), k.use(amounts{"db": 1})
-	k.put(orrery.Job{Uses: amounts{"db": 1}, Priority: 5})
+	k.put(job.Job{Uses: amounts{"db": 1}, Priority: 5})
 	urgent, other := k.trigger(), k.use(nil)
 	k.wantRunning(first, other)
 	k.end(first, true)
@@ -105,11 +109,11 @@ func TestALockIsServedByPriorityAndAge(t *testing.T) {
 func TestSkippedRunsLeaveTheLine(t *testing.T) {
 	k := resourceHarness(t, amounts{"db": 1}, "m1")
 	holder := k.use(amounts{"db": 1})
-	k.put(orrery.Job{Uses: amounts{"db": 1}, StartDeadline: time.Minute})
+	k.put(job.Job{Uses: amounts{"db": 1}, StartDeadline: time.Minute})
 	skipped, next := k.trigger(), k.trigger()
 	k.apply(&orrerypb.Command{
 		Body: &orrerypb.Command_Cancel{
-			Cancel: &orrerypb.Cancel{Execution: uint64(skipped), Reason: string(orrery.ReasonStartDeadline)},
+			Cancel: &orrerypb.Cancel{Execution: uint64(skipped), Reason: string(execution.ReasonStartDeadline)},
 		},
 	})
 	k.end(holder, true)
@@ -182,12 +186,12 @@ func TestAMembersResourcesAreCounted(t *testing.T) {
 	first, second := k.use(amounts{"gpu": 1}), k.use(amounts{"gpu": 1})
 	k.wantRunning(first)
 	k.end(first, true)
-	k.wantSlot(second, 0, orrery.StateRunning, 1, "m1")
+	k.wantSlot(second, 0, execution.StateRunning, 1, "m1")
 }
 
 func TestNothingIsHeldDuringABackOff(t *testing.T) {
 	k := resourceHarness(t, amounts{"db": 1}, "m1")
-	k.put(orrery.Job{Uses: amounts{"db": 1}, Retry: orrery.Retry{Max: 1}})
+	k.put(job.Job{Uses: amounts{"db": 1}, Retry: job.Retry{Max: 1}})
 	retried := k.trigger()
 	second := k.trigger()
 	third := k.trigger()
@@ -260,7 +264,7 @@ func TestResourcesAreNeitherExceededNorLeaked(t *testing.T) {
 		for range 60 {
 			switch draw(8) {
 			case 0, 1:
-				k.put(orrery.Job{Uses: shapes[draw(len(shapes))], Priority: draw(2)})
+				k.put(job.Job{Uses: shapes[draw(len(shapes))], Priority: draw(2)})
 				k.trigger()
 			case 2, 3:
 				endOne()
@@ -298,12 +302,12 @@ func TestResourcesAreNeitherExceededNorLeaked(t *testing.T) {
 }
 
 func TestABookingRunsWhereItsFileWasSeen(t *testing.T) {
-	for _, job := range []orrery.Job{{}, {Uses: amounts{"db": 1}}, {Targets: orrery.TargetsAll}} {
+	for _, job := range []job.Job{{}, {Uses: amounts{"db": 1}}, {Targets: placement.TargetsAll}} {
 		k := resourceHarness(t, amounts{"db": 3}, "m1", "m2")
 		k.put(job)
 		book := func(key, member string) *orrerypb.ExecutionRecord {
 			def, _ := k.state.InForce("job")
-			id := orrery.ExecutionID(k.apply(&orrerypb.Command{
+			id := execution.ID(k.apply(&orrerypb.Command{
 				Revision: k.state.Catalog().Revision(),
 				Body: &orrerypb.Command_Book{Book: &orrerypb.Book{
 					Base: def.Base(), Request: &orrerypb.BookRequest{Name: "job", Key: key, Member: member},
@@ -314,13 +318,13 @@ func TestABookingRunsWhereItsFileWasSeen(t *testing.T) {
 			return k.execution(id)
 		}
 		for _, key := range []string{"a", "b"} {
-			k.wantSlot(orrery.ExecutionID(book(key, "m2").Id), 0, orrery.StateRunning, 1, "m2")
+			k.wantSlot(execution.ID(book(key, "m2").Id), 0, execution.StateRunning, 1, "m2")
 		}
 		if x := book("c", "gone"); len(x.Slots) > 0 && len(x.Slots[0].Attempts) > 0 {
 			t.Errorf("seen on a member that is gone: %v", x)
 		}
-		if job.Targets != orrery.TargetsAll {
-			k.wantSlot(orrery.ExecutionID(book("c", "m1").Id), 0, orrery.StateRunning, 1, "m1")
+		if job.Targets != placement.TargetsAll {
+			k.wantSlot(execution.ID(book("c", "m1").Id), 0, execution.StateRunning, 1, "m1")
 		}
 	}
 }
@@ -340,8 +344,8 @@ func TestWatchesAreHandedOut(t *testing.T) {
 		}
 		return strings.Join(all, " ")
 	}
-	triggers := []orrery.Trigger{{Kind: orrery.TriggerFile}, {Kind: orrery.ExecutorKafka}, {Kind: orrery.TriggerCall}}
-	k.put(orrery.Job{Triggers: triggers})
+	triggers := []job.Trigger{{Kind: option.TriggerFile}, {Kind: option.ExecutorKafka}, {Kind: option.TriggerCall}}
+	k.put(job.Job{Triggers: triggers})
 	if got := lists(); got != "m1:1 m2:2 m3:2" {
 		t.Errorf("all watch the folder, and two the broker: %s", got)
 	}
@@ -352,7 +356,7 @@ func TestWatchesAreHandedOut(t *testing.T) {
 	if got := lists(); got != "m1:2 m3:2" {
 		t.Errorf("under a new leader, without m2: %s", got)
 	}
-	k.put(orrery.Job{})
+	k.put(job.Job{})
 	lists()
 	h := k.heartbeat("m1")
 	h.Watching = 7
@@ -368,11 +372,11 @@ func BenchmarkBesideALongLine(b *testing.B) {
 		b.Run(fmt.Sprint(waiting), func(b *testing.B) {
 			k := resourceHarness(b, amounts{"db": 1}, "m1", "m2")
 			k.use(amounts{"db": 1})
-			k.put(orrery.Job{Name: "waiter", Uses: amounts{"db": 1}})
+			k.put(job.Job{Name: "waiter", Uses: amounts{"db": 1}})
 			for range waiting {
 				k.triggerJob("waiter")
 			}
-			k.put(orrery.Job{})
+			k.put(job.Job{})
 			for b.Loop() {
 				k.end(k.trigger(), true)
 				k.forget()
@@ -384,9 +388,9 @@ func BenchmarkBesideALongLine(b *testing.B) {
 // It would otherwise be offered the resource, which then stays idle until the next tick.
 func TestARunOfABackfillThatMakesWayLeavesItsLine(t *testing.T) {
 	k := resourceHarness(t, amounts{"db": 1}) // it has no members
-	k.put(orrery.Job{Schedule: "@daily", Overlap: orrery.OverlapSkip, Uses: amounts{"db": 1}})
+	k.put(job.Job{Schedule: "@daily", Overlap: job.OverlapSkip, Uses: amounts{"db": 1}})
 	def, _ := k.state.InForce("job")
-	yesterday := int32(orrery.DateOf(k.Wall, time.UTC) - 1)
+	yesterday := int32(schedule.DateOf(k.Wall, time.UTC) - 1)
 	plan, err := store.PlanBackfill([]*store.Definition{def}, &orrerypb.StartBackfillRequest{
 		Names:    []string{"job"},
 		FromDate: yesterday,
@@ -400,7 +404,7 @@ func TestARunOfABackfillThatMakesWayLeavesItsLine(t *testing.T) {
 		Body:     &orrerypb.Command_StartBackfill{StartBackfill: plan},
 	})
 	k.settle()
-	backfilled := orrery.ExecutionID(k.state.Meta().GetLastExecution())
+	backfilled := execution.ID(k.state.Meta().GetLastExecution())
 	if !k.inLine(backfilled) {
 		t.Fatal("the run of the backfill is not in line")
 	}

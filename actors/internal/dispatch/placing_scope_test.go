@@ -4,21 +4,25 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-var inShop = map[string]string{orrery.ScopeKey: "shop"}
+var inShop = map[string]string{job.ScopeKey: "shop"}
 
 // defineShop defines the scope shop, whose jobs run as a user.
 func (k *harness) defineShop(user string) {
 	k.apply(&orrerypb.Command{
 		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
 	})
-	write := &orrerypb.WriteNamed{Named: wire.FromScope(orrery.Scope{Name: "shop", RunAs: []string{user}})}
+	write := &orrerypb.WriteNamed{Named: wire.FromScope(access.Scope{Name: "shop", RunAs: []string{user}})}
 	if a := k.apply(&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: write}}); a.GetCode() != "" {
 		k.t.Fatal(a)
 	}
@@ -27,7 +31,7 @@ func (k *harness) defineShop(user string) {
 
 func TestOnlyMembersWithTheScopesUserGetItsJobs(t *testing.T) {
 	k := harnessWithSessions(
-		t, orrery.Job{Metadata: inShop, Retry: orrery.Retry{Max: 1, Node: orrery.RetryDifferent}}, "m1", "m2",
+		t, job.Job{Metadata: inShop, Retry: job.Retry{Max: 1, Node: job.RetryDifferent}}, "m1", "m2",
 	)
 	k.runAs = map[string]string{"m1": "web", "m2": "web,shop"}
 	k.passing(time.Second, "m1", "m2")
@@ -37,15 +41,15 @@ func TestOnlyMembersWithTheScopesUserGetItsJobs(t *testing.T) {
 	if run.GetConfinement().GetUser() != "shop" {
 		t.Errorf("it is confined to %v", run.GetConfinement())
 	}
-	k.finishes("m2", run, orrery.Result{Reason: orrery.ReasonExit})
+	k.finishes("m2", run, execution.Result{Reason: execution.ReasonExit})
 	k.Give(actors.BackoffElapsed{Term: k.term, Execution: id, N: 1})
 	k.passing(time.Second, "m1", "m2")
-	k.wantSlot(id, 0, orrery.StateRunning, 2, "m2")
+	k.wantSlot(id, 0, execution.StateRunning, 2, "m2")
 }
 
 // It would ignore the confinement, so an attempt that waits there for a slot is taken back.
 func TestAnOlderMemberIsNotSentAnAttemptOfANewScope(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{Metadata: inShop, Targets: orrery.TargetsAll}, "m1")
+	k := harnessWithSessions(t, job.Job{Metadata: inShop, Targets: placement.TargetsAll}, "m1")
 	k.trigger()
 	first := k.theRun("m1")
 	k.trigger()
@@ -54,9 +58,9 @@ func TestAnOlderMemberIsNotSentAnAttemptOfANewScope(t *testing.T) {
 	older.KnowsParams = false
 	older.Features = 0
 	k.Give(older)
-	k.defineShop(orrery.AnyUser)
+	k.defineShop(access.AnyUser)
 	k.forget()
-	k.finishes("m1", first, orrery.Result{Succeeded: true})
+	k.finishes("m1", first, execution.Result{Succeeded: true})
 	if len(k.runs("m1")) > 0 || len(heardBy[*orrerypb.CancelAttempt](k, "m1")) == 0 {
 		t.Errorf("it was sent %v", k.runs("m1"))
 	}
@@ -65,7 +69,7 @@ func TestAnOlderMemberIsNotSentAnAttemptOfANewScope(t *testing.T) {
 func TestWatchesFollowTheUserOfTheirScope(t *testing.T) {
 	k := resourceHarness(t, nil, "m1", "m2")
 	k.runAs = map[string]string{"m1": "shop,admin"}
-	k.put(orrery.Job{Metadata: inShop, Triggers: []orrery.Trigger{{Kind: orrery.TriggerFile}}})
+	k.put(job.Job{Metadata: inShop, Triggers: []job.Trigger{{Kind: option.TriggerFile}}})
 	var former uint64
 	for _, user := range []string{"shop", "admin"} {
 		k.defineShop(user)

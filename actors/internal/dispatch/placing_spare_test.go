@@ -5,13 +5,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // harnessWithHangingJob returns a member with two slots, which "job" holds while some more of its executions wait.
-func harnessWithHangingJob(t *testing.T, hanging orrery.Job, waiting int, defaultSlots bool) *harness {
+func harnessWithHangingJob(t *testing.T, hanging job.Job, waiting int, defaultSlots bool) *harness {
 	k := harnessWithSessions(t, hanging, "m1")
 	k.raiseToLatest()
 	k.defaultSlots = defaultSlots
@@ -30,11 +32,11 @@ func harnessWithHangingJob(t *testing.T, hanging orrery.Job, waiting int, defaul
 }
 
 func TestAJobThatHoldsAllDefaultSlotsKeepsNoOtherOut(t *testing.T) {
-	all := orrery.Job{Targets: orrery.TargetsAll}
-	for name, c := range map[string]struct{ hanging, other orrery.Job }{
+	all := job.Job{Targets: placement.TargetsAll}
+	for name, c := range map[string]struct{ hanging, other job.Job }{
 		"plain jobs":          {},
 		"on all members":      {all, all},
-		"the other has needs": {other: orrery.Job{Uses: map[string]int64{orrery.ResourceSlots: 1}}},
+		"the other has needs": {other: job.Job{Uses: map[string]int64{placement.ResourceSlots: 1}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, defaultSlots := range []bool{true, false} {
@@ -51,24 +53,24 @@ func TestAJobThatHoldsAllDefaultSlotsKeepsNoOtherOut(t *testing.T) {
 }
 
 func TestASweepFindsARunBehindThoseOfAHangingJob(t *testing.T) {
-	k := harnessWithHangingJob(t, orrery.Job{}, 200, true)
-	k.put(orrery.Job{Name: "dump"})
+	k := harnessWithHangingJob(t, job.Job{}, 200, true)
+	k.put(job.Job{Name: "dump"})
 	k.triggerJob("dump")
 	second := k.triggerJob("dump")
 	first := k.theRun("m1")
 	k.forget()
-	k.finishes("m1", first, orrery.Result{Succeeded: true})
+	k.finishes("m1", first, execution.Result{Succeeded: true})
 	k.passing(time.Second, "m1")
-	k.wantSlot(second, 0, orrery.StateRunning, 1, "m1")
+	k.wantSlot(second, 0, execution.StateRunning, 1, "m1")
 }
 
 func TestAHostThatHangsKeepsNoCommandOut(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	k.raiseToLatest()
 	k.defaultSlots = true
 	k.beat("m1")
-	call := func(name, url string) orrery.ExecutionID {
-		k.put(orrery.Job{Name: name, Executor: orrery.ExecutorHTTP, ExecutorConfig: map[string]string{"url": url}})
+	call := func(name, url string) execution.ID {
+		k.put(job.Job{Name: name, Executor: option.ExecutorHTTP, ExecutorConfig: map[string]string{"url": url}})
 		return k.triggerJob(name)
 	}
 	const capacity = 2 * placement.SlotCost
@@ -78,37 +80,37 @@ func TestAHostThatHangsKeepsNoCommandOut(t *testing.T) {
 	if n := len(k.runs("m1")); n != capacity {
 		t.Fatalf("the host has got %d calls, want %d", n, capacity)
 	}
-	k.wantSlot(k.trigger(), 0, orrery.StateRunning, 1, "m1")
+	k.wantSlot(k.trigger(), 0, execution.StateRunning, 1, "m1")
 }
 
 func TestTheValueOfAParameterDecidesWhichHostIsCalled(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	k.raiseToLatest()
 	k.defaultSlots = true
 	k.beat("m1")
 	n := 0
-	call := func(byDefault string, given map[string]string) orrery.ExecutionID {
+	call := func(byDefault string, given map[string]string) execution.ID {
 		n++
 		name := fmt.Sprint("call-", n)
-		k.put(orrery.Job{
+		k.put(job.Job{
 			Name:           name,
-			Executor:       orrery.ExecutorHTTP,
+			Executor:       option.ExecutorHTTP,
 			ExecutorConfig: map[string]string{"url": `http://{{param "host"}}/`},
-			Params:         orrery.Params{"host": {Default: &byDefault}},
+			Params:         job.Params{"host": {Default: &byDefault}},
 		})
 		manual := &orrerypb.Manual{Job: name, Values: &orrerypb.Values{Plain: given}}
 		a := k.apply(&orrerypb.Command{
 			Body: &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Manual{Manual: manual}}},
 		})
 		k.settle()
-		return orrery.ExecutionID(a.GetExecution())
+		return execution.ID(a.GetExecution())
 	}
 	const capacity = 2 * placement.SlotCost
 	for range capacity {
 		call("hangs", nil)
 	}
-	k.wantSlot(call("other", nil), 0, orrery.StateRunning, 1, "m1")
-	k.wantSlot(call("hangs", map[string]string{"host": "other"}), 0, orrery.StateRunning, 1, "m1")
+	k.wantSlot(call("other", nil), 0, execution.StateRunning, 1, "m1")
+	k.wantSlot(call("hangs", map[string]string{"host": "other"}), 0, execution.StateRunning, 1, "m1")
 	call("hangs", nil)
 	call("other", map[string]string{"host": "hangs"})
 	if got := len(k.runs("m1")); got != capacity+2 {

@@ -4,16 +4,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 func TestSlotsBoundAMembersAttempts(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
-	var ids []orrery.ExecutionID
+	k := harnessWithSessions(t, job.Job{}, "m1")
+	var ids []execution.ID
 	for range 5 {
 		ids = append(ids, k.trigger())
 	}
@@ -22,14 +25,14 @@ func TestSlotsBoundAMembersAttempts(t *testing.T) {
 		t.Fatalf("it was sent %d attempts with 2 slots", len(runs))
 	}
 	k.forget()
-	k.finishes("m1", runs[0], orrery.Result{Succeeded: true})
+	k.finishes("m1", runs[0], execution.Result{Succeeded: true})
 	if r := k.theRun("m1"); r.GetAttempt().GetExecution() != uint64(ids[2]) {
 		t.Errorf("the oldest that waits is %d; it was sent %v", ids[2], r)
 	}
 }
 
 func TestAnHTTPCallTakesAPartOfASlot(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{Executor: orrery.ExecutorHTTP}, "m1")
+	k := harnessWithSessions(t, job.Job{Executor: option.ExecutorHTTP}, "m1")
 	for range 64 + 3 {
 		k.trigger()
 	}
@@ -39,7 +42,7 @@ func TestAnHTTPCallTakesAPartOfASlot(t *testing.T) {
 	}
 	k.forget()
 	for _, r := range runs[:2] {
-		k.finishes("m1", r, orrery.Result{Succeeded: true})
+		k.finishes("m1", r, execution.Result{Succeeded: true})
 	}
 	if n := len(k.runs("m1")); n != 2 {
 		t.Errorf("after 2 ended it was sent %d", n)
@@ -47,7 +50,7 @@ func TestAnHTTPCallTakesAPartOfASlot(t *testing.T) {
 }
 
 func TestAnExecutionWaitsForAMemberThatMatches(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{Tags: map[string]string{"role": "web"}}, "m1", "m2")
+	k := harnessWithSessions(t, job.Job{Tags: map[string]string{"role": "web"}}, "m1", "m2")
 	id := k.trigger()
 	k.passing(2*time.Second, "m1", "m2")
 	if slots := k.execution(id).GetSlots(); len(slots) != 0 {
@@ -57,11 +60,11 @@ func TestAnExecutionWaitsForAMemberThatMatches(t *testing.T) {
 		Name: "m2", Incarnation: 1, Tags: map[string]string{"role": "web"},
 	}})
 	k.settle()
-	k.wantSlot(id, 0, orrery.StateRunning, 1, "m2")
+	k.wantSlot(id, 0, execution.StateRunning, 1, "m2")
 }
 
 func TestAFireDoesNotOvertakeWaitingExecutions(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	for range 3 {
 		k.trigger()
 	}
@@ -87,7 +90,7 @@ func TestAFireDoesNotOvertakeWaitingExecutions(t *testing.T) {
 }
 
 func TestFreedCapacityGoesToTheOldestExecution(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	for range 2 {
 		k.trigger()
 	}
@@ -97,23 +100,23 @@ func TestFreedCapacityGoesToTheOldestExecution(t *testing.T) {
 		{Kind: store.EventExecutionReady, Execution: uint64(second), Rank: k.execution(second).GetRank()},
 	}})
 	k.settle()
-	k.wantSlot(first, 0, orrery.StateRunning, 1, "m1")
+	k.wantSlot(first, 0, execution.StateRunning, 1, "m1")
 	if slots := k.execution(second).GetSlots(); len(slots) != 0 {
 		t.Errorf("the second was assigned, too: %v", slots)
 	}
 }
 
 func TestARefusedAssignIsRepeatedAtTheNextTick(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	k.fate = actors.FateRefused
 	id := k.trigger() // settles, or this would never return
 	k.fate = actors.FateApplied
 	k.passing(time.Second, "m1")
-	k.wantSlot(id, 0, orrery.StateRunning, 1, "m1")
+	k.wantSlot(id, 0, execution.StateRunning, 1, "m1")
 }
 
 func TestOneAssignIsPendingPerExecution(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	k.held = true
 	k.trigger()
 	k.trigger()
@@ -124,31 +127,31 @@ func TestOneAssignIsPendingPerExecution(t *testing.T) {
 }
 
 // elapsed ends an execution's back-off.
-func (k *harness) elapsed(id orrery.ExecutionID, slot, n int) {
+func (k *harness) elapsed(id execution.ID, slot, n int) {
 	k.Give(actors.BackoffElapsed{Term: k.term, Execution: id, Slot: slot, N: n})
 	k.settle()
 }
 
 func TestWhereTheNextAttemptRuns(t *testing.T) {
-	failed := orrery.Result{ExitCode: 1, Reason: orrery.ReasonExit}
+	failed := execution.Result{ExitCode: 1, Reason: execution.ReasonExit}
 	for name, tt := range map[string]struct {
-		job  orrery.Job
+		job  job.Job
 		same func(first, second, other string) bool
 	}{
 		"different: not on the member before": {
-			orrery.Job{Retry: orrery.Retry{Max: 1, Node: orrery.RetryDifferent}},
+			job.Job{Retry: job.Retry{Max: 1, Node: job.RetryDifferent}},
 			func(first, second, other string) bool { return second != first },
 		},
 		"same: on the member before": {
-			orrery.Job{Retry: orrery.Retry{Max: 1, Node: orrery.RetrySame}},
+			job.Job{Retry: job.Retry{Max: 1, Node: job.RetrySame}},
 			func(first, second, other string) bool { return second == first },
 		},
 		"targets all: on the member before": {
-			orrery.Job{Retry: orrery.Retry{Max: 1}, Targets: orrery.TargetsAll},
+			job.Job{Retry: job.Retry{Max: 1}, Targets: placement.TargetsAll},
 			func(first, second, other string) bool { return second == first },
 		},
 		":2 of three: not where the other slot is": {
-			orrery.Job{Retry: orrery.Retry{Max: 1, Node: orrery.RetryDifferent}, Tags: map[string]string{"a": "b:2"}},
+			job.Job{Retry: job.Retry{Max: 1, Node: job.RetryDifferent}, Tags: map[string]string{"a": "b:2"}},
 			func(first, second, other string) bool { return second != first && second != other },
 		},
 	} {
@@ -171,7 +174,7 @@ func TestWhereTheNextAttemptRuns(t *testing.T) {
 				}
 				for i, s := range slots {
 					ref := &orrerypb.AttemptRef{Execution: uint64(id), Slot: uint32(i), N: 1, Fence: s.GetFence()}
-					result := orrery.Result{Succeeded: true}
+					result := execution.Result{Succeeded: true}
 					if i == 0 {
 						result = failed
 					}
@@ -187,7 +190,7 @@ func TestWhereTheNextAttemptRuns(t *testing.T) {
 					&orrerypb.RunAttempt{
 						Attempt: &orrerypb.AttemptRef{Execution: uint64(id), N: 2, Fence: s.GetFence()},
 					},
-					orrery.Result{Succeeded: true},
+					execution.Result{Succeeded: true},
 				)
 			}
 		})
@@ -196,64 +199,64 @@ func TestWhereTheNextAttemptRuns(t *testing.T) {
 
 func TestANewLeaderWaitsBrieflyForADifferentMember(t *testing.T) {
 	for _, arrives := range []bool{true, false} {
-		k := harnessWithSessions(t, orrery.Job{Retry: orrery.Retry{Max: 1, Node: orrery.RetryDifferent}}, "m1")
+		k := harnessWithSessions(t, job.Job{Retry: job.Retry{Max: 1, Node: job.RetryDifferent}}, "m1")
 		id := k.trigger()
-		k.finishes("m1", k.theRun("m1"), orrery.Result{Reason: orrery.ReasonExit})
+		k.finishes("m1", k.theRun("m1"), execution.Result{Reason: execution.ReasonExit})
 		k.roster = append(k.roster, actors.Member{Name: "m2", Incarnation: 1})
 		k.depose()
 		k.open("m1")
 		k.passing(time.Second, "m1")
 		k.elapsed(id, 0, 1)
-		k.wantSlot(id, 0, orrery.StateBackoff, 1, "m1")
+		k.wantSlot(id, 0, execution.StateBackoff, 1, "m1")
 		if arrives {
 			k.open("m2")
-			k.wantSlot(id, 0, orrery.StateRunning, 2, "m2")
+			k.wantSlot(id, 0, execution.StateRunning, 2, "m2")
 		} else {
 			k.passing(2*time.Second, "m1")
-			k.wantSlot(id, 0, orrery.StateRunning, 2, "m1")
+			k.wantSlot(id, 0, execution.StateRunning, 2, "m1")
 		}
 	}
 }
 
 func TestARetryOnTheSameMemberDoesNotWaitForOneThatFailed(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{Retry: orrery.Retry{Max: 1, Node: orrery.RetrySame}}, "m1")
+	k := harnessWithSessions(t, job.Job{Retry: job.Retry{Max: 1, Node: job.RetrySame}}, "m1")
 	id := k.trigger()
 	k.roster = append(k.roster, actors.Member{Name: "m2", Incarnation: 1})
 	k.Give(actors.MemberChanged{Member: k.roster[1]})
 	k.open("m2")
 	k.passing(40*time.Second, "m2")
 	k.elapsed(id, 0, 1)
-	k.wantSlot(id, 0, orrery.StateBackoff, 1, "m1")
+	k.wantSlot(id, 0, execution.StateBackoff, 1, "m1")
 	k.Give(actors.MemberChanged{Member: actors.Member{Name: "m1", Incarnation: 1, Status: actors.MemberFailed}})
 	k.passing(time.Second, "m2")
-	k.wantSlot(id, 0, orrery.StateRunning, 2, "m2")
+	k.wantSlot(id, 0, execution.StateRunning, 2, "m2")
 }
 
 func TestARetryWaitsForCapacityAndIsPlacedOnce(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
+	k := harnessWithSessions(t, job.Job{Retry: job.Retry{Max: 1}}, "m1")
 	id := k.trigger()
-	k.finishes("m1", k.theRun("m1"), orrery.Result{Reason: orrery.ReasonExit, ExitCode: 1})
+	k.finishes("m1", k.theRun("m1"), execution.Result{Reason: execution.ReasonExit, ExitCode: 1})
 	k.forget()
 	k.trigger()
 	k.trigger()
 	runs := k.runs("m1")
 	k.elapsed(id, 0, 1)
 	k.elapsed(id, 0, 1) // the Scheduler says it again
-	k.wantSlot(id, 0, orrery.StateBackoff, 1, "m1")
-	k.finishes("m1", runs[0], orrery.Result{Succeeded: true})
-	k.wantSlot(id, 0, orrery.StateRunning, 2, "m1")
+	k.wantSlot(id, 0, execution.StateBackoff, 1, "m1")
+	k.finishes("m1", runs[0], execution.Result{Succeeded: true})
+	k.wantSlot(id, 0, execution.StateRunning, 2, "m1")
 	if k.queue().HasSlots() {
 		t.Errorf("it still waits: %v", k.queue().WithSlots())
 	}
 }
 
 func TestACancelledRetryIsForgotten(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{Retry: orrery.Retry{Max: 1}, Tags: map[string]string{"role": "web"}}, "m1")
+	k := harnessWithSessions(t, job.Job{Retry: job.Retry{Max: 1}, Tags: map[string]string{"role": "web"}}, "m1")
 	k.Give(actors.MemberChanged{Member: actors.Member{
 		Name: "m1", Incarnation: 1, Tags: map[string]string{"role": "web"},
 	}})
 	id := k.trigger()
-	k.finishes("m1", k.theRun("m1"), orrery.Result{Reason: orrery.ReasonExit, ExitCode: 1})
+	k.finishes("m1", k.theRun("m1"), execution.Result{Reason: execution.ReasonExit, ExitCode: 1})
 	k.Give(actors.MemberChanged{Member: actors.Member{Name: "m1", Incarnation: 1}})
 	k.elapsed(id, 0, 1)
 	k.apply(&orrerypb.Command{
@@ -265,7 +268,7 @@ func TestACancelledRetryIsForgotten(t *testing.T) {
 }
 
 func TestPartsForBusyMembersWaitThere(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{Targets: orrery.TargetsAll}, "m1", "m2")
+	k := harnessWithSessions(t, job.Job{Targets: placement.TargetsAll}, "m1", "m2")
 	for range 3 {
 		k.trigger()
 	}
@@ -275,14 +278,14 @@ func TestPartsForBusyMembersWaitThere(t *testing.T) {
 	r := k.runs("m1")[0]
 	k.starts("m1", r)
 	k.forget()
-	k.finishes("m1", r, orrery.Result{Succeeded: true})
+	k.finishes("m1", r, execution.Result{Succeeded: true})
 	if n := len(k.runs("m1")); n != 1 {
 		t.Errorf("when a slot became free it was sent %d", n)
 	}
 }
 
 // harnessWithoutMatch is a harness whose only member does not match the job.
-func harnessWithoutMatch(t *testing.T, job orrery.Job) *harness {
+func harnessWithoutMatch(t *testing.T, job job.Job) *harness {
 	job.Tags = map[string]string{"role": "web"}
 	k := harnessWithSessions(t, job, "m1")
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: 3}}})
@@ -290,7 +293,7 @@ func harnessWithoutMatch(t *testing.T, job orrery.Job) *harness {
 }
 
 // due has a due time of the job come now.
-func (k *harness) due() orrery.ExecutionID {
+func (k *harness) due() execution.ID {
 	k.t.Helper()
 	def, state := k.state.InForce("job")
 	now := wire.Nanos(k.Wall)
@@ -306,25 +309,25 @@ func (k *harness) due() orrery.ExecutionID {
 		},
 	}}}}})
 	k.settle()
-	return orrery.ExecutionID(k.state.Meta().GetLastExecution())
+	return execution.ID(k.state.Meta().GetLastExecution())
 }
 
-func (k *harness) wantUnplaced(id orrery.ExecutionID, cause orrery.CauseKind, reported bool) {
+func (k *harness) wantUnplaced(id execution.ID, cause execution.CauseKind, reported bool) {
 	k.t.Helper()
 	x := k.execution(id)
-	got := x.GetReason() == string(orrery.ReasonUnplaced)
-	if got != reported || orrery.CauseKind(x.GetCause()) != cause {
+	got := x.GetReason() == string(execution.ReasonUnplaced)
+	if got != reported || execution.CauseKind(x.GetCause()) != cause {
 		k.t.Errorf("execution %d is %v, want cause %v, and that it waits for a member: %v", id, x, cause, reported)
 	}
 }
 
 func TestUnplacedExecutionsAreReported(t *testing.T) {
-	k := harnessWithoutMatch(t, orrery.Job{})
+	k := harnessWithoutMatch(t, job.Job{})
 	id := k.trigger()
 	k.passing(9*time.Second, "m1")
-	k.wantUnplaced(id, orrery.CauseManual, false)
+	k.wantUnplaced(id, execution.CauseManual, false)
 	k.passing(3*time.Second, "m1")
-	k.wantUnplaced(id, orrery.CauseManual, true)
+	k.wantUnplaced(id, execution.CauseManual, true)
 	k.forget()
 	k.passing(time.Minute, "m1")
 	if len(k.decided) != 0 {
@@ -336,7 +339,7 @@ func TestUnplacedExecutionsAreReported(t *testing.T) {
 }
 
 func TestExecutionsPlacedInTimeAreNotReported(t *testing.T) {
-	k := harnessWithoutMatch(t, orrery.Job{})
+	k := harnessWithoutMatch(t, job.Job{})
 	id := k.trigger()
 	k.passing(5*time.Second, "m1")
 	k.Give(actors.MemberChanged{Member: actors.Member{
@@ -344,35 +347,35 @@ func TestExecutionsPlacedInTimeAreNotReported(t *testing.T) {
 	}})
 	k.settle()
 	k.passing(20*time.Second, "m1")
-	k.wantSlot(id, 0, orrery.StateRunning, 1, "m1")
-	k.wantUnplaced(id, orrery.CauseManual, false)
+	k.wantSlot(id, 0, execution.StateRunning, 1, "m1")
+	k.wantUnplaced(id, execution.CauseManual, false)
 }
 
 func TestANewLeaderRestartsTheUnplacedTimeout(t *testing.T) {
-	k := harnessWithoutMatch(t, orrery.Job{})
+	k := harnessWithoutMatch(t, job.Job{})
 	id := k.trigger()
 	k.passing(9*time.Second, "m1")
 	k.depose()
 	k.open("m1")
 	k.passing(9*time.Second, "m1")
-	k.wantUnplaced(id, orrery.CauseManual, false)
+	k.wantUnplaced(id, execution.CauseManual, false)
 	k.passing(4*time.Second, "m1")
-	k.wantUnplaced(id, orrery.CauseManual, true)
+	k.wantUnplaced(id, execution.CauseManual, true)
 }
 
 func TestAFailedUnplacedReportIsRepeated(t *testing.T) {
-	k := harnessWithoutMatch(t, orrery.Job{})
+	k := harnessWithoutMatch(t, job.Job{})
 	id := k.trigger()
 	k.fate = actors.FateRefused
 	k.passing(15*time.Second, "m1")
-	k.wantUnplaced(id, orrery.CauseManual, false)
+	k.wantUnplaced(id, execution.CauseManual, false)
 	k.fate = actors.FateApplied
 	k.passing(15*time.Second, "m1")
-	k.wantUnplaced(id, orrery.CauseManual, true)
+	k.wantUnplaced(id, execution.CauseManual, true)
 }
 
 func TestAMissedDueTimeWaitsForAMemberForItsWindow(t *testing.T) {
-	k := harnessWithoutMatch(t, orrery.Job{Schedule: "@every 1h", MisfireWindow: time.Minute})
+	k := harnessWithoutMatch(t, job.Job{Schedule: "@every 1h", MisfireWindow: time.Minute})
 	def, _ := k.state.InForce("job")
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
 		Job: def.Record.GetJob(), Base: def.Base(), NextNs: wire.Nanos(k.Wall) + 1,
@@ -380,16 +383,17 @@ func TestAMissedDueTimeWaitsForAMemberForItsWindow(t *testing.T) {
 	k.Pass(time.Second)
 	id := k.due()
 	k.passing(55*time.Second, "m1")
-	k.wantUnplaced(id, orrery.CauseCatchUp, true)
+	k.wantUnplaced(id, execution.CauseCatchUp, true)
 	k.passing(10*time.Second, "m1")
 	x := k.execution(id)
-	if orrery.Outcome(x.GetOutcome()) != orrery.OutcomeSkipped || x.GetReason() != string(orrery.ReasonUnplaced) {
+	if execution.Outcome(x.GetOutcome()) != execution.OutcomeSkipped ||
+		x.GetReason() != string(execution.ReasonUnplaced) {
 		t.Errorf("after its window it is %v, want skipped", x)
 	}
 }
 
 func TestUnplacedReportsWaitForTheVersion(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{Tags: map[string]string{"role": "web"}}, "m1")
+	k := harnessWithSessions(t, job.Job{Tags: map[string]string{"role": "web"}}, "m1")
 	id := k.trigger()
 	k.forget()
 	k.passing(30*time.Second, "m1")
@@ -398,5 +402,5 @@ func TestUnplacedReportsWaitForTheVersion(t *testing.T) {
 	}
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: 3}}})
 	k.passing(2*time.Second, "m1")
-	k.wantUnplaced(id, orrery.CauseManual, true)
+	k.wantUnplaced(id, execution.CauseManual, true)
 }

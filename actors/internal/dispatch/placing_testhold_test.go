@@ -4,19 +4,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 const testHoldLasts = 5 * time.Minute // longer than misfire_after
 
-func (k *harness) holdStep(step *orrerypb.HoldForTest) orrery.Code {
+func (k *harness) holdStep(step *orrerypb.HoldForTest) check.Code {
 	a := k.apply(&orrerypb.Command{Body: &orrerypb.Command_HoldForTest{HoldForTest: step}})
 	k.settle()
-	return orrery.Code(a.GetCode())
+	return check.Code(a.GetCode())
 }
 
-func (k *harness) takeForTest(id string) orrery.Code {
+func (k *harness) takeForTest(id string) check.Code {
 	return k.holdStep(&orrerypb.HoldForTest{
 		Step: &orrerypb.HoldForTest_Take{
 			Take: &orrerypb.TestHold{Id: id, Uses: amounts{"db": 1}, ForNs: int64(testHoldLasts)},
@@ -26,7 +26,7 @@ func (k *harness) takeForTest(id string) orrery.Code {
 
 func TestATestRunAndARunExcludeEachOther(t *testing.T) {
 	k := resourceHarness(t, amounts{"db": 1}, "m1")
-	if first, second := k.takeForTest("a"), k.takeForTest("b"); first != "" || second != orrery.Conflict {
+	if first, second := k.takeForTest("a"), k.takeForTest("b"); first != "" || second != check.Conflict {
 		t.Fatalf("two tests got %q and %q", first, second)
 	}
 	run := k.use(amounts{"db": 1})
@@ -37,7 +37,7 @@ func TestATestRunAndARunExcludeEachOther(t *testing.T) {
 	k.wantRunning()
 	k.holdStep(&orrerypb.HoldForTest{Step: &orrerypb.HoldForTest_Release{Release: "a"}})
 	k.wantRunning(run)
-	if got := k.takeForTest("b"); got != orrery.Conflict {
+	if got := k.takeForTest("b"); got != check.Conflict {
 		t.Errorf("a test beside a run got %q", got)
 	}
 }
@@ -60,7 +60,7 @@ func TestAHoldOutlastsALeaderAndExpiresWithoutRenewal(t *testing.T) {
 	}
 	k.passing(2*time.Minute, "m1")
 	k.wantRunning(run)
-	if got := k.holdStep(renew); got != orrery.NotFound {
+	if got := k.holdStep(renew); got != check.NotFound {
 		t.Errorf("a late renewal got %q", got)
 	}
 }

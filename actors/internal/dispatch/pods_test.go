@@ -4,20 +4,22 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
-func podJob(name string) orrery.Job {
-	return orrery.Job{
-		Name: name, Rules: schedule.CurrentRules, Executor: orrery.ExecutorKubernetes, ExecutorConfig: map[string]string{"image": "a"},
+func podJob(name string) job.Job {
+	return job.Job{
+		Name: name, Rules: schedule.CurrentRules, Executor: option.ExecutorKubernetes, ExecutorConfig: map[string]string{"image": "a"},
 	}
 }
 
-func harnessForPods(t *testing.T, job orrery.Job) *harness {
-	k := harnessWithSessions(t, orrery.Job{}, "m1", "m2")
+func harnessForPods(t *testing.T, j job.Job) *harness {
+	k := harnessWithSessions(t, job.Job{}, "m1", "m2")
 	k.raiseToLatest()
-	k.put(job)
+	k.put(j)
 	return k
 }
 
@@ -26,21 +28,21 @@ func TestAMemberWithoutAccessGetsPodsOnlyAsTheLastChoice(t *testing.T) {
 	k.noPods = []string{"m1"}
 	k.beat("m1")
 	for range 6 {
-		k.wantSlot(k.triggerJob("pod"), 0, orrery.StateRunning, 1, "m2")
+		k.wantSlot(k.triggerJob("pod"), 0, execution.StateRunning, 1, "m2")
 	}
-	k.wantSlot(k.trigger(), 0, orrery.StateRunning, 1, "m1") // it is no pod
+	k.wantSlot(k.trigger(), 0, execution.StateRunning, 1, "m1") // it is no pod
 
 	k.noPods = []string{"m1", "m2"}
 	k.beat("m2")
-	k.wantSlot(k.triggerJob("pod"), 0, orrery.StateRunning, 1, "m2")
+	k.wantSlot(k.triggerJob("pod"), 0, execution.StateRunning, 1, "m2")
 }
 
 func TestAnOrderNamesTheLostPodWhoseTurnItTakes(t *testing.T) {
-	job := podJob("pod")
-	job.Overlap = orrery.OverlapSkip
-	job.OnLost = orrery.OnLostFail
-	job.Delivery = orrery.DeliveryExclusive
-	k := harnessForPods(t, job)
+	j := podJob("pod")
+	j.Overlap = job.OverlapSkip
+	j.OnLost = job.OnLostFail
+	j.Delivery = job.DeliveryExclusive
+	k := harnessForPods(t, j)
 	k.put(podJob("other"))
 	k.noPods = []string{"m2"}
 	k.beat("m2")
@@ -48,7 +50,7 @@ func TestAnOrderNamesTheLostPodWhoseTurnItTakes(t *testing.T) {
 	lost := k.theRun("m1")
 	k.starts("m1", lost)
 	k.passing(2*time.Minute, "m2")
-	k.wantLost(first, orrery.ReasonSilent)
+	k.wantLost(first, execution.ReasonSilent)
 
 	for _, c := range []struct {
 		job  string
@@ -61,6 +63,6 @@ func TestAnOrderNamesTheLostPodWhoseTurnItTakes(t *testing.T) {
 		if (len(named) == 1 && named[0].GetFence() == lost.GetAttempt().GetFence()) != c.want {
 			t.Errorf("%s: it names %v", c.job, named)
 		}
-		k.finishes("m2", run, orrery.Result{Succeeded: true})
+		k.finishes("m2", run, execution.Result{Succeeded: true})
 	}
 }

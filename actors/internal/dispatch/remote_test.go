@@ -5,9 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -16,7 +20,7 @@ import (
 var inBerlin = map[string]string{"site": "berlin"}
 
 // remoteHarness has the member m1, and remote workers in Berlin, all in session.
-func remoteHarness(t *testing.T, job orrery.Job, workers ...string) *harness {
+func remoteHarness(t *testing.T, job job.Job, workers ...string) *harness {
 	k := newHarness(t, "m1")
 	k.apply(&orrerypb.Command{
 		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
@@ -26,7 +30,7 @@ func remoteHarness(t *testing.T, job orrery.Job, workers ...string) *harness {
 			Name:        name,
 			Incarnation: 5,
 			Tags:        inBerlin,
-			Remote:      orrery.Remote{Admission: uint64(i + 1), Scope: "*", Tags: inBerlin},
+			Remote:      placement.Remote{Admission: uint64(i + 1), Scope: "*", Tags: inBerlin},
 		})
 	}
 	k.put(job)
@@ -38,15 +42,15 @@ func remoteHarness(t *testing.T, job orrery.Job, workers ...string) *harness {
 }
 
 func TestARemoteWorkerGetsNoRunAndNoRetryOfAJobThatDoesNotNameIt(t *testing.T) {
-	k := remoteHarness(t, orrery.Job{Retry: orrery.Retry{Max: 1, Node: orrery.RetryDifferent}}, "w1")
+	k := remoteHarness(t, job.Job{Retry: job.Retry{Max: 1, Node: job.RetryDifferent}}, "w1")
 	id := k.trigger()
-	k.finishes("m1", k.theRun("m1"), orrery.Result{Reason: orrery.ReasonExit})
+	k.finishes("m1", k.theRun("m1"), execution.Result{Reason: execution.ReasonExit})
 	k.Give(actors.BackoffElapsed{Term: k.term, Execution: id, N: 1})
 	k.settle() // or the next run would take over from the retry
 	k.trigger()
 	k.trigger() // m1 is full
 	k.passing(2*time.Second, "m1", "w1")
-	k.wantSlot(id, 0, orrery.StateRunning, 2, "m1")
+	k.wantSlot(id, 0, execution.StateRunning, 2, "m1")
 	if k.runs("w1") != nil {
 		t.Errorf("w1 was sent %v", k.runs("w1"))
 	}
@@ -54,29 +58,29 @@ func TestARemoteWorkerGetsNoRunAndNoRetryOfAJobThatDoesNotNameIt(t *testing.T) {
 
 func TestARetryGoesToAnotherRemoteWorker(t *testing.T) {
 	k := remoteHarness(
-		t, orrery.Job{Tags: inBerlin, Retry: orrery.Retry{Max: 1, Node: orrery.RetryDifferent}}, "w1", "w2",
+		t, job.Job{Tags: inBerlin, Retry: job.Retry{Max: 1, Node: job.RetryDifferent}}, "w1", "w2",
 	)
 	id := k.trigger()
 	first := k.execution(id).Slots[0].Member
-	k.finishes(first, k.theRun(first), orrery.Result{Reason: orrery.ReasonExit})
+	k.finishes(first, k.theRun(first), execution.Result{Reason: execution.ReasonExit})
 	k.Give(actors.BackoffElapsed{Term: k.term, Execution: id, N: 1})
 	k.settle()
-	k.wantSlot(id, 0, orrery.StateRunning, 2, map[string]string{"w1": "w2", "w2": "w1"}[first])
+	k.wantSlot(id, 0, execution.StateRunning, 2, map[string]string{"w1": "w2", "w2": "w1"}[first])
 }
 
 func TestAForgedResultDoesNotDisplaceTheTrueOne(t *testing.T) {
-	k := remoteHarness(t, orrery.Job{}, "w1")
+	k := remoteHarness(t, job.Job{}, "w1")
 	id := k.trigger()
 	run := k.theRun("m1")
 	k.Give(&orrerypb.AttemptDone{Member: "w1", Admission: 1, Attempt: run.Attempt, Result: &orrerypb.Result{}})
-	k.finishes("m1", run, orrery.Result{Succeeded: true})
-	if x := k.execution(id); x.Outcome != uint32(orrery.OutcomeSucceeded) {
+	k.finishes("m1", run, execution.Result{Succeeded: true})
+	if x := k.execution(id); x.Outcome != uint32(execution.OutcomeSucceeded) {
 		t.Errorf("the execution is %v", x)
 	}
 }
 
 func TestARemoteWorkerCannotSaveAnothersStray(t *testing.T) {
-	k := remoteHarness(t, orrery.Job{}, "w1")
+	k := remoteHarness(t, job.Job{}, "w1")
 	held := &orrerypb.HeldAttempt{Attempt: actortest.AttemptRef(7)}
 	k.open("m1", held)
 	k.open("w1", held)
@@ -89,7 +93,7 @@ func TestARemoteWorkerCannotSaveAnothersStray(t *testing.T) {
 }
 
 func TestTheClaimsOfARemoteWorkerAreBounded(t *testing.T) {
-	k := remoteHarness(t, orrery.Job{}, "w1")
+	k := remoteHarness(t, job.Job{}, "w1")
 	var held []*orrerypb.HeldAttempt
 	for fence := range uint64(2 * maxStrays) {
 		k.Give(&orrerypb.AttemptDone{Member: "w1", Admission: 1, Attempt: actortest.AttemptRef(fence + 1)})
@@ -105,7 +109,7 @@ func TestTheClaimsOfARemoteWorkerAreBounded(t *testing.T) {
 }
 
 func TestARemovedWorkerIsSentNothing(t *testing.T) {
-	k := remoteHarness(t, orrery.Job{Tags: inBerlin, OnLost: orrery.OnLostWait}, "w1")
+	k := remoteHarness(t, job.Job{Tags: inBerlin, OnLost: job.OnLostWait}, "w1")
 	id := k.trigger()
 	k.listed("w1").Status = actors.MemberLeft
 	k.Give(actors.MemberChanged{Member: *k.listed("w1")})
@@ -114,7 +118,7 @@ func TestARemovedWorkerIsSentNothing(t *testing.T) {
 	k.passing(k.d.Lead().Config.LostAfter-time.Second, "m1", "w1")
 	k.wantLost(id, "") // its lease still runs
 	k.passing(3*time.Second, "m1", "w1")
-	k.wantLost(id, orrery.ReasonShutdown)
+	k.wantLost(id, execution.ReasonShutdown)
 	if heardBy[any](k, "w1") != nil {
 		t.Errorf("it was sent %v", heardBy[any](k, "w1"))
 	}
@@ -122,7 +126,7 @@ func TestARemovedWorkerIsSentNothing(t *testing.T) {
 
 func TestTheNextHolderOfANameGetsNothingOfTheFormer(t *testing.T) {
 	for _, incarnation := range []uint64{1, 5, 9} {
-		k := remoteHarness(t, orrery.Job{Tags: inBerlin}, "w1")
+		k := remoteHarness(t, job.Job{Tags: inBerlin}, "w1")
 		id := k.trigger()
 		run, w := k.theRun("w1"), k.listed("w1")
 		w.Remote.Admission = 2
@@ -130,9 +134,9 @@ func TestTheNextHolderOfANameGetsNothingOfTheFormer(t *testing.T) {
 		k.Give(actors.MemberChanged{Member: *w})
 		k.forget()
 		k.open("w1", &orrerypb.HeldAttempt{Attempt: run.Attempt})
-		k.finishes("w1", run, orrery.Result{Succeeded: true})
+		k.finishes("w1", run, execution.Result{Succeeded: true})
 		k.passing(k.d.Lead().Config.LostAfter+2*time.Second, "m1", "w1")
-		k.wantLost(id, orrery.ReasonSilent)
+		k.wantLost(id, execution.ReasonSilent)
 		if next := k.trigger(); k.theRun("w1").Attempt.Execution != uint64(next) {
 			t.Errorf("incarnation %d was sent %v", incarnation, k.runs("w1"))
 		}
@@ -140,10 +144,10 @@ func TestTheNextHolderOfANameGetsNothingOfTheFormer(t *testing.T) {
 }
 
 func TestAWorkerThatItsScopeNoLongerNamesIsNotSentTheJob(t *testing.T) {
-	k := remoteHarness(t, orrery.Job{Metadata: inShop, ExecutorConfig: map[string]string{"command": "true"}}, "w1")
+	k := remoteHarness(t, job.Job{Metadata: inShop, ExecutorConfig: map[string]string{"command": "true"}}, "w1")
 	define := func(members map[string]string) {
 		write := &orrerypb.WriteNamed{
-			Named: wire.FromScope(orrery.Scope{Name: "shop", RunAs: []string{orrery.AnyUser}, Members: members}),
+			Named: wire.FromScope(access.Scope{Name: "shop", RunAs: []string{access.AnyUser}, Members: members}),
 		}
 		k.apply(&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: write}})
 		k.Give(actors.CatalogChanged{Catalog: k.state.Catalog()})
@@ -155,27 +159,27 @@ func TestAWorkerThatItsScopeNoLongerNamesIsNotSentTheJob(t *testing.T) {
 	k.forget()
 	k.passing(time.Second, "m1", "w1")
 	run := k.theRun("w1")
-	if run.Job != "" || run.ExecutorConfig != nil || wire.ToConfinement(run.Confinement).Admits(orrery.Candidate{}) {
+	if run.Job != "" || run.ExecutorConfig != nil || wire.ToConfinement(run.Confinement).Admits(placement.Candidate{}) {
 		t.Errorf("it was sent %v", run)
 	}
 }
 
 func TestOnlyItsOwnJobsWaitForARemoteWorkerAfterAnElection(t *testing.T) {
-	k := remoteHarness(t, orrery.Job{Targets: orrery.TargetsAll}, "w1", "w2")
-	k.put(orrery.Job{Name: "tills", Tags: inBerlin, Targets: orrery.TargetsAll})
+	k := remoteHarness(t, job.Job{Targets: placement.TargetsAll}, "w1", "w2")
+	k.put(job.Job{Name: "tills", Tags: inBerlin, Targets: placement.TargetsAll})
 	k.roster[0].Tags = map[string]string{} // of m1; unknown ones might match
 	k.depose()
 	k.open("m1")
 	k.open("w1")
 	tills := k.triggerJob("tills")
-	k.wantSlot(k.trigger(), 0, orrery.StateRunning, 1, "m1")
+	k.wantSlot(k.trigger(), 0, execution.StateRunning, 1, "m1")
 	k.open("w2")
-	k.wantSlot(tills, 1, orrery.StateRunning, 1, "w2")
+	k.wantSlot(tills, 1, execution.StateRunning, 1, "w2")
 }
 
 func TestRemoteWorkersMoveNeitherTheTimeNorTheLeadership(t *testing.T) {
 	workers := []string{"w1", "w2", "w3", "w4"}
-	k := remoteHarness(t, orrery.Job{}, workers...)
+	k := remoteHarness(t, job.Job{}, workers...)
 	k.unseen = []string{"s1", "s2", "s3"}
 	for range 2 * stepAfter / time.Second {
 		for _, name := range workers {
@@ -196,7 +200,7 @@ func TestRemoteWorkersShareQuorumChecks(t *testing.T) {
 	for i := range 50 {
 		workers = append(workers, fmt.Sprint("w", i))
 	}
-	k := remoteHarness(t, orrery.Job{}, workers...)
+	k := remoteHarness(t, job.Job{}, workers...)
 	k.forget()
 	before := k.checksBegun()
 	k.passing(time.Second/renewalsPerBeat, workers...)
@@ -207,22 +211,22 @@ func TestRemoteWorkersShareQuorumChecks(t *testing.T) {
 }
 
 func TestARemoteWorkerWatchesOnlyFilesAndReportsOnlyOnThose(t *testing.T) {
-	k := remoteHarness(t, orrery.Job{
+	k := remoteHarness(t, job.Job{
 		Tags:     inBerlin,
-		Triggers: []orrery.Trigger{{Kind: orrery.TriggerFile}, {Kind: orrery.ExecutorNATS}},
+		Triggers: []job.Trigger{{Kind: option.TriggerFile}, {Kind: option.ExecutorNATS}},
 	}, "w1")
 	k.passing(2*time.Second, "m1", "w1")
 	h := k.heartbeat("w1")
 	h.WatchProblems = map[string]string{"job": "no such folder", "payroll": "invented"}
 	k.Give(h)
 	list, problems := k.watches("w1"), field(k.member("w1"), "Report", "problems")
-	if len(list.Watches) != 1 || list.Watches[0].Trigger.Kind != orrery.TriggerFile || problems.Len() != 1 {
+	if len(list.Watches) != 1 || list.Watches[0].Trigger.Kind != option.TriggerFile || problems.Len() != 1 {
 		t.Errorf("it watches %v, and has the problems %v", list, problems)
 	}
 }
 
 func TestAWorkerThatGetsItsNameBackIsToldThatItsSessionIsClosed(t *testing.T) {
-	k := remoteHarness(t, orrery.Job{Tags: inBerlin}, "w1")
+	k := remoteHarness(t, job.Job{Tags: inBerlin}, "w1")
 	k.passing(2*time.Second, "m1", "w1")
 	grants := heardBy[*orrerypb.HeartbeatGranted](k, "w1")
 	last, worker := grants[len(grants)-1], *k.listed("w1")
@@ -240,5 +244,5 @@ func TestAWorkerThatGetsItsNameBackIsToldThatItsSessionIsClosed(t *testing.T) {
 		t.Fatalf("it was sent %v, want the lease of %v without a session", told, last)
 	}
 	k.open("w1")
-	k.wantSlot(k.trigger(), 0, orrery.StateRunning, 1, "w1")
+	k.wantSlot(k.trigger(), 0, execution.StateRunning, 1, "w1")
 }

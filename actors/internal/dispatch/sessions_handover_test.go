@@ -4,13 +4,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 func TestSilenceAddsUpOverConsecutiveTerms(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	id := k.trigger()
 	for range 3 {
 		k.passing(10*time.Second - time.Millisecond)
@@ -18,11 +19,11 @@ func TestSilenceAddsUpOverConsecutiveTerms(t *testing.T) {
 	}
 	k.wantLost(id, "")
 	k.passing(10 * time.Second)
-	k.wantLost(id, orrery.ReasonSilent)
+	k.wantLost(id, execution.ReasonSilent)
 }
 
 func TestOnlyTheNextTermLearnsWhatIsLeftOfALease(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	k.trigger()
 	k.passing(20 * time.Second)
 	k.Give(&orrerypb.AskLeases{Term: k.term + 1, Leader: "s2"}) // too early: this server may still grant leases
@@ -37,7 +38,7 @@ func TestOnlyTheNextTermLearnsWhatIsLeftOfALease(t *testing.T) {
 
 func TestAPredecessorShortensNoLaterLease(t *testing.T) {
 	for _, heard := range []bool{false, true} {
-		k := harnessWithSessions(t, orrery.Job{}, "m1")
+		k := harnessWithSessions(t, job.Job{}, "m1")
 		id := k.trigger()
 		answer := &orrerypb.LeasesLeft{Term: k.term, LeftNs: map[string]int64{"m1": 0}}
 		if !heard {

@@ -4,16 +4,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/message"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // runningOnTheOnlyServer returns a harness whose only server, s1, runs an attempt that a lease ends.
-func runningOnTheOnlyServer(t *testing.T) (*harness, orrery.ExecutionID) {
-	k := harnessWithSessions(t, orrery.Job{Overlap: orrery.OverlapSkip}, "s1")
+func runningOnTheOnlyServer(t *testing.T) (*harness, execution.ID) {
+	k := harnessWithSessions(t, job.Job{Overlap: job.OverlapSkip}, "s1")
 	k.unseen = []string{"s1"}
 	id := k.trigger()
 	k.starts("s1", k.theRun("s1"))
@@ -95,7 +96,7 @@ func TestAMovedServerWaitsForTheLongLeaseOfItsFormerMachine(t *testing.T) {
 		t.Error("a server may join, and would not wait for the long lease")
 	}
 	k.renews("s1")
-	k.wantLost(id, orrery.ReasonSilent)
+	k.wantLost(id, execution.ReasonSilent)
 	if !k.serversMayJoin() {
 		t.Error("no server may join after the long lease")
 	}

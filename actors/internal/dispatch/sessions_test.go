@@ -7,8 +7,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -159,7 +161,7 @@ func TestAnOldOrForeignHeartbeatRenewsNothing(t *testing.T) {
 		"without a member":           func(h *orrerypb.Heartbeat) { h.Member = "" },
 	} {
 		t.Run(name, func(t *testing.T) {
-			k := harnessWithSessions(t, orrery.Job{}, "m1")
+			k := harnessWithSessions(t, job.Job{}, "m1")
 			k.forget()
 			h := k.heartbeat("m1")
 			change(h)
@@ -173,18 +175,18 @@ func TestAnOldOrForeignHeartbeatRenewsNothing(t *testing.T) {
 }
 
 func TestSilenceCountsFromTheLastHeartbeatReceived(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	id := k.trigger()
 	k.starts("m1", k.theRun("m1"))
 	k.passing(20*time.Second, "m1")
 	k.passing(28 * time.Second)
 	k.wantLost(id, "")
 	k.passing(3 * time.Second)
-	k.wantLost(id, orrery.ReasonSilent)
+	k.wantLost(id, execution.ReasonSilent)
 }
 
 func TestANewLeaderCountsTheWholeOfLostAfterFromItsBarrier(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	id := k.trigger()
 	k.passing(25 * time.Second)
 	k.term++ // another server has led in between
@@ -192,11 +194,11 @@ func TestANewLeaderCountsTheWholeOfLostAfterFromItsBarrier(t *testing.T) {
 	k.passing(29 * time.Second)
 	k.wantLost(id, "")
 	k.passing(2 * time.Second)
-	k.wantLost(id, orrery.ReasonSilent)
+	k.wantLost(id, execution.ReasonSilent)
 }
 
 func TestAPausedLeaderSkipsOneSilenceCheck(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	id := k.trigger()
 	k.starts("m1", k.theRun("m1"))
 	k.Sleep(time.Minute)
@@ -210,15 +212,15 @@ func TestAPausedLeaderSkipsOneSilenceCheck(t *testing.T) {
 
 func TestOnLostDecidesAfterASilence(t *testing.T) {
 	for name, tt := range map[string]struct {
-		onLost orrery.OnLost
-		state  orrery.State
-		reason orrery.Reason
+		onLost job.OnLost
+		state  execution.State
+		reason execution.Reason
 	}{
-		"wait": {orrery.OnLostWait, orrery.StateRunning, ""},
-		"fail": {orrery.OnLostFail, orrery.StateClosed, orrery.ReasonSilent},
+		"wait": {job.OnLostWait, execution.StateRunning, ""},
+		"fail": {job.OnLostFail, execution.StateClosed, execution.ReasonSilent},
 	} {
 		t.Run(name, func(t *testing.T) {
-			k := harnessWithSessions(t, orrery.Job{OnLost: tt.onLost, Retry: orrery.Retry{Max: 3}}, "m1")
+			k := harnessWithSessions(t, job.Job{OnLost: tt.onLost, Retry: job.Retry{Max: 3}}, "m1")
 			id := k.trigger()
 			k.passing(time.Minute)
 			k.wantSlot(id, 0, tt.state, 1, "m1")
@@ -228,37 +230,37 @@ func TestOnLostDecidesAfterASilence(t *testing.T) {
 }
 
 func TestOnLostWaitEndsWhenTheMemberLeaves(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{OnLost: orrery.OnLostWait}, "m1")
+	k := harnessWithSessions(t, job.Job{OnLost: job.OnLostWait}, "m1")
 	id := k.trigger()
 	k.starts("m1", k.theRun("m1"))
 	k.passing(time.Minute)
 	k.wantLost(id, "")
 	k.Give(actors.MemberChanged{Member: actors.Member{Name: "m1", Incarnation: 1, Status: actors.MemberLeft}})
 	k.passing(time.Second)
-	k.wantLost(id, orrery.ReasonShutdown)
+	k.wantLost(id, execution.ReasonShutdown)
 }
 
 func TestOnlyRestartableAttemptsAreLeased(t *testing.T) {
-	retry := orrery.Retry{Max: 1}
+	retry := job.Retry{Max: 1}
 	for name, tt := range map[string]struct {
-		job                    orrery.Job
+		job                    job.Job
 		exclusive, restartable bool
 	}{
-		"no attempts remain, overlap allows": {orrery.Job{}, true, false},
-		"an attempt remains":                 {orrery.Job{Retry: retry}, true, true},
+		"no attempts remain, overlap allows": {job.Job{}, true, false},
+		"an attempt remains":                 {job.Job{Retry: retry}, true, true},
 		"it remains for failures only": {
-			orrery.Job{Retry: orrery.Retry{Max: 1, On: orrery.RetryOnFailure}}, true, false,
+			job.Job{Retry: job.Retry{Max: 1, On: job.RetryOnFailure}}, true, false,
 		},
-		"it is not given after a loss": {orrery.Job{Retry: retry, OnLost: orrery.OnLostFail}, true, false},
+		"it is not given after a loss": {job.Job{Retry: retry, OnLost: job.OnLostFail}, true, false},
 		"the next execution may begin": {
-			orrery.Job{Overlap: orrery.OverlapSkip, OnLost: orrery.OnLostFail}, true, true,
+			job.Job{Overlap: job.OverlapSkip, OnLost: job.OnLostFail}, true, true,
 		},
-		"max_parallel lets the next begin": {orrery.Job{MaxParallel: 1, Rules: 8}, true, true},
+		"max_parallel lets the next begin": {job.Job{MaxParallel: 1, Rules: 8}, true, true},
 		"the job waits for its member": {
-			orrery.Job{Overlap: orrery.OverlapSkip, Retry: retry, OnLost: orrery.OnLostWait}, true, false,
+			job.Job{Overlap: job.OverlapSkip, Retry: retry, OnLost: job.OnLostWait}, true, false,
 		},
 		"two at once do no harm": {
-			orrery.Job{Retry: retry, Delivery: orrery.DeliveryAtLeastOnce}, false, true,
+			job.Job{Retry: retry, Delivery: job.DeliveryAtLeastOnce}, false, true,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -274,11 +276,11 @@ func TestOnlyRestartableAttemptsAreLeased(t *testing.T) {
 func TestUpdateAttemptIsRepeated(t *testing.T) {
 	for name, takeover := range map[string]bool{"by the leader that saw it": false, "by the next": true} {
 		t.Run(name, func(t *testing.T) {
-			k := harnessWithSessions(t, orrery.Job{}, "m1")
+			k := harnessWithSessions(t, job.Job{}, "m1")
 			k.trigger()
 			r := k.theRun("m1")
 			k.starts("m1", r)
-			k.put(orrery.Job{Overlap: orrery.OverlapSkip})
+			k.put(job.Job{Overlap: job.OverlapSkip})
 			if takeover {
 				k.depose()
 				k.open("m1", &orrerypb.HeldAttempt{Attempt: r.GetAttempt()})
@@ -290,7 +292,7 @@ func TestUpdateAttemptIsRepeated(t *testing.T) {
 				!proto.Equal(reported[0].GetAttempt(), r.GetAttempt()) {
 				t.Errorf("it received %v", reported)
 			}
-			k.put(orrery.Job{})
+			k.put(job.Job{})
 			k.forget()
 			k.passing(time.Second, "m1")
 			if reported := heardBy[*orrerypb.UpdateAttempt](k, "m1"); len(reported) == 0 ||
@@ -340,7 +342,7 @@ func TestNothingIsPlacedOnAMemberWithoutASession(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := newHarness(t, "m1")
-			k.put(orrery.Job{})
+			k.put(job.Job{})
 			k.lead()
 			k.Pass(time.Second)
 			k.settle()
@@ -354,14 +356,14 @@ func TestNothingIsPlacedOnAMemberWithoutASession(t *testing.T) {
 }
 
 func TestTheGossipMayCallALivingMemberFailed(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	k.Give(actors.MemberChanged{Member: actors.Member{Name: "m1", Incarnation: 1, Status: actors.MemberFailed}})
-	k.wantSlot(k.trigger(), 0, orrery.StateRunning, 1, "m1")
+	k.wantSlot(k.trigger(), 0, execution.StateRunning, 1, "m1")
 }
 
 func TestANewLeaderCollectsSessionsForOneHeartbeat(t *testing.T) {
 	k := newHarness(t, "m1", "m2")
-	k.put(orrery.Job{})
+	k.put(job.Job{})
 	k.lead()
 	k.open("m1")
 	id := k.trigger()
@@ -371,13 +373,13 @@ func TestANewLeaderCollectsSessionsForOneHeartbeat(t *testing.T) {
 	}
 	k.Pass(time.Second)
 	k.settle()
-	k.wantSlot(id, 0, orrery.StateRunning, 1, "m1")
+	k.wantSlot(id, 0, execution.StateRunning, 1, "m1")
 }
 
 func TestWhenAllMembersHaveASessionNothingIsWaitedFor(t *testing.T) {
 	k := newHarness(t, "m1", "m2", "m3")
 	k.roster[2].Status = actors.MemberFailed
-	k.put(orrery.Job{})
+	k.put(job.Job{})
 	id := k.trigger()
 	k.lead()
 	k.open("m1")
@@ -390,7 +392,7 @@ func TestWhenAllMembersHaveASessionNothingIsWaitedFor(t *testing.T) {
 func TestThePreviousLeadersSessionIsNotAwaited(t *testing.T) {
 	k := newHarness(t, "m1", "m2")
 	k.led = "m2" // killed, and the gossip calls it alive
-	k.put(orrery.Job{})
+	k.put(job.Job{})
 	id := k.trigger()
 	k.lead()
 	k.open("m1")
@@ -403,7 +405,7 @@ func TestThePreviousLeadersSessionIsNotAwaited(t *testing.T) {
 func TestThePreviousLeadersSessionIsAwaitedOnceItWasHeard(t *testing.T) {
 	k := newHarness(t, "m1", "m2")
 	k.led = "m2"
-	k.put(orrery.Job{Targets: orrery.TargetsAll})
+	k.put(job.Job{Targets: placement.TargetsAll})
 	id := k.trigger()
 	k.Give(k.heartbeat("m2")) // before the Dispatcher knows that it leads
 	k.lead()
@@ -423,13 +425,13 @@ func TestFiresBeforeTheSessionsAreCollectedGoWithoutMembers(t *testing.T) {
 			Decision: &orrerypb.Decision{DueNs: 1},
 		}
 		return actors.FireDue{
-			Ref: 9, Term: k.term, Items: []actors.DueItem{{Item: item, Placement: orrery.Placement{}, Start: true}},
+			Ref: 9, Term: k.term, Items: []actors.DueItem{{Item: item, Placement: placement.Placement{}, Start: true}},
 		}
 	}
 	for name, ready := range map[string]bool{"collecting": false, "placing": true} {
 		t.Run(name, func(t *testing.T) {
 			k := newHarness(t, "m1")
-			k.put(orrery.Job{})
+			k.put(job.Job{})
 			k.lead()
 			if ready {
 				k.open("m1")
@@ -448,7 +450,7 @@ func TestFiresBeforeTheSessionsAreCollectedGoWithoutMembers(t *testing.T) {
 }
 
 func TestTheFloorStopsAtUnconfirmedAttempts(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	k.trigger()
 	k.trigger()
 	runs := k.runs("m1")
@@ -473,7 +475,7 @@ func TestTheFloorStopsAtUnconfirmedAttempts(t *testing.T) {
 }
 
 func TestADeafMemberCountsAsSilent(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
+	k := harnessWithSessions(t, job.Job{Retry: job.Retry{Max: 1}}, "m1")
 	heard, unheard := k.trigger(), k.trigger()
 	k.starts("m1", k.runs("m1")[0])
 	held := &orrerypb.HeldAttempt{Attempt: k.runs("m1")[0].GetAttempt()}
@@ -486,13 +488,13 @@ func TestADeafMemberCountsAsSilent(t *testing.T) {
 		k.Pass(time.Second)
 		k.settle()
 	}
-	k.wantLost(unheard, orrery.ReasonSilent)
+	k.wantLost(unheard, execution.ReasonSilent)
 	k.wantLost(heard, "")
 	k.open("m1", held)
-	k.wantSlot(k.trigger(), 0, orrery.StateRunning, 1, "m1")
+	k.wantSlot(k.trigger(), 0, execution.StateRunning, 1, "m1")
 }
 
-func (k *harness) configure(c orrery.ClusterConfig) {
+func (k *harness) configure(c job.ClusterConfig) {
 	k.apply(&orrerypb.Command{
 		Body: &orrerypb.Command_SetClusterConfig{
 			SetClusterConfig: &orrerypb.SetClusterConfig{Config: wire.FromConfig(c)},
@@ -502,34 +504,34 @@ func (k *harness) configure(c orrery.ClusterConfig) {
 }
 
 func TestShorterSettingsDoNotShortenALeaseThatWasGranted(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	id := k.trigger()
-	k.configure(orrery.ClusterConfig{LostAfter: 10 * time.Second})
+	k.configure(job.ClusterConfig{LostAfter: 10 * time.Second})
 	k.passing(time.Second, "m1")
 	k.passing(25 * time.Second)
 	k.wantLost(id, "")
 	k.passing(5 * time.Second)
-	k.wantLost(id, orrery.ReasonSilent)
+	k.wantLost(id, execution.ReasonSilent)
 }
 
 func TestShorterSettingsDoNotShortenALeaseThatALeaderBeforeGranted(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	id := k.trigger()
-	k.configure(orrery.ClusterConfig{LostAfter: 10 * time.Second, MaxClockSkew: time.Second})
+	k.configure(job.ClusterConfig{LostAfter: 10 * time.Second, MaxClockSkew: time.Second})
 	k.passing(time.Second)
 	k.depose()
 	k.passing(28 * time.Second)
 	k.wantLost(id, "")
 	k.passing(3 * time.Second)
-	k.wantLost(id, orrery.ReasonSilent)
+	k.wantLost(id, execution.ReasonSilent)
 }
 
 func TestSilenceIsNoShorterThanTheLeaseHoweverLateItWasGranted(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	id := k.trigger()
 	k.slow = true
 	k.beat("m1")
-	k.configure(orrery.ClusterConfig{LostAfter: time.Minute})
+	k.configure(job.ClusterConfig{LostAfter: time.Minute})
 	k.verify(true)
 	k.slow = false
 	k.passing(50 * time.Second)
@@ -575,7 +577,7 @@ func TestALateCheckGrantsOnlyWhatCameBeforeIt(t *testing.T) {
 }
 
 func TestASessionThatOpensBeforeTheStateWasReadIsReconciledAfter(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k := harnessWithSessions(t, job.Job{}, "m1")
 	k.trigger()
 	r := k.theRun("m1")
 	k.Give(actors.LeadershipLost{Term: k.term})
@@ -598,8 +600,8 @@ func TestASessionThatOpensBeforeTheStateWasReadIsReconciledAfter(t *testing.T) {
 }
 
 func TestChangedSettingsCountFromTheNextGrant(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
-	k.configure(orrery.ClusterConfig{LostAfter: time.Minute})
+	k := harnessWithSessions(t, job.Job{}, "m1")
+	k.configure(job.ClusterConfig{LostAfter: time.Minute})
 	k.forget()
 	k.beat("m1")
 	if g := heardBy[*orrerypb.HeartbeatGranted](k, "m1"); g[0].GetLostAfterNs() != int64(time.Minute) {
@@ -669,7 +671,7 @@ func harnessWithBootJob(t *testing.T) *harness {
 	k.roster[0].Tags, k.roster[1].Tags = map[string]string{"role": "web"}, map[string]string{"role": "db"}
 	k.machine = map[string]string{"m1": "one", "m2": "one"}
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: 3}}})
-	k.put(orrery.Job{Schedule: "@reboot", Tags: map[string]string{"role": "web"}})
+	k.put(job.Job{Schedule: "@reboot", Tags: map[string]string{"role": "web"}})
 	k.lead()
 	k.open("m1")
 	k.open("m2")
@@ -681,7 +683,7 @@ func harnessWithBootJob(t *testing.T) *harness {
 func (k *harness) wantRuns(when string, want ...string) {
 	k.t.Helper()
 	var members []string
-	for id := range orrery.ExecutionID(k.state.Meta().GetLastExecution()) {
+	for id := range execution.ID(k.state.Meta().GetLastExecution()) {
 		members = append(members, k.execution(id + 1).GetSlots()[0].GetMember())
 	}
 	if !slices.Equal(members, want) {

@@ -5,12 +5,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/placing"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // Imports hold the order of the packages. Within the two large packages, the order is that of the fields of Parts.
@@ -31,10 +33,10 @@ func TestEachPieceRefersOnlyToEarlierPieces(t *testing.T) {
 
 // Each part keeps its own data about members, so each must be told when a member is dropped.
 func TestNoPartKeepsADroppedMember(t *testing.T) {
-	k := remoteHarness(t, orrery.Job{Tags: inBerlin, Triggers: []orrery.Trigger{{Kind: orrery.TriggerFile}}}, "w1")
+	k := remoteHarness(t, job.Job{Tags: inBerlin, Triggers: []job.Trigger{{Kind: option.TriggerFile}}}, "w1")
 	k.passing(2*time.Second, "m1", "w1")
 	k.trigger()
-	k.refuses("w1", orrery.ReasonRefused)
+	k.refuses("w1", execution.ReasonRefused)
 	worker := k.member("w1")
 	if paths := pathsTo(worker, k.d); len(paths) < 8 {
 		t.Fatalf("only %v refer to the worker: this test no longer sees the parts", paths)

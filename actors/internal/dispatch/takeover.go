@@ -1,9 +1,9 @@
 package dispatch
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -53,7 +53,7 @@ func (d *Dispatcher) beginTakeover(m actor.LeadershipGained) {
 }
 
 // readOpen requests the page of open executions that follows an id.
-func (d *Dispatcher) readOpen(after orrery.ExecutionID) {
+func (d *Dispatcher) readOpen(after execution.ID) {
 	lined := d.takeover.readingLined
 	d.takeover.ref = d.lead.Query(func(ref uint64) any {
 		return actor.ReadOpen{
@@ -71,7 +71,7 @@ func (d *Dispatcher) openRead(page []store.JobExecution) {
 	}
 	switch {
 	case len(page) == leadership.PageSize:
-		d.readOpen(orrery.ExecutionID(page[len(page)-1].Execution.GetId()))
+		d.readOpen(execution.ID(page[len(page)-1].Execution.GetId()))
 	case d.takeover.hasLined && !d.takeover.readingLined:
 		d.takeover.readingLined = true
 		d.readOpen(0)

@@ -8,8 +8,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/clusterid"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -48,7 +48,7 @@ func (m *clusterMember) clusterOrigin() string {
 func (m *clusterMember) archiveState(context.Context) (*orrerypb.ArchiveState, error) {
 	status, known := m.read(&orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}})
 	if !known {
-		return nil, orrery.Errorf(orrery.Unavailable, "%s cannot read the setting of the archive yet", m.name)
+		return nil, check.Errorf(check.Unavailable, "%s cannot read the setting of the archive yet", m.name)
 	}
 	return status.GetArchive(), nil
 }

@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/fixedseed"
 )
 
@@ -234,7 +234,7 @@ func (l *archiveLife) restoreWith(archiveURL string) {
 	var err error
 	l.agent.until("a restore", func() bool {
 		err = l.agent.operator().RestoreSnapshot(l.t.Context(), bytes.NewReader(l.snapshot), how)
-		return orrery.CodeOf(err) != orrery.Unavailable
+		return check.CodeOf(err) != check.Unavailable
 	})
 	l.must(err)
 	l.agent.must("GET", "/v1/jobs?consistent=true", nil)

@@ -4,9 +4,9 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -48,7 +48,7 @@ func (m *clusterMember) currentArchive(ctx context.Context, consistent bool) (ar
 		Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{Consistent: consistent}},
 	})
 	if err != nil {
-		return nil, orrery.Errorf(orrery.Unavailable, "read the setting of the archive: %v", err)
+		return nil, check.Errorf(check.Unavailable, "read the setting of the archive: %v", err)
 	}
 	at := status.GetArchive().GetLocation()
 	if at == nil {

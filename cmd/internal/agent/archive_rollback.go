@@ -3,9 +3,9 @@ package agent
 import (
 	"context"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -27,7 +27,7 @@ func (m *clusterMember) admitRows(ctx context.Context, g *archive.Guard, w actor
 	}
 	state, err := m.archiveState(ctx)
 	if err == nil && state.GetSealed().GetName() != w.Name {
-		return orrery.Errorf(orrery.Conflict, "%s is no longer the file to write", w.Name)
+		return check.Errorf(check.Conflict, "%s is no longer the file to write", w.Name)
 	}
 	return err
 }

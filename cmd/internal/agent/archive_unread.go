@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/clusterid"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -107,7 +107,7 @@ func (m *clusterMember) teach(ctx context.Context, lessons []*orrerypb.Learn) er
 			return err
 		}
 		if !response.GetAnswer().GetChanged() {
-			return orrery.Errorf(orrery.Conflict, "the state no longer waits for this archive")
+			return check.Errorf(check.Conflict, "the state no longer waits for this archive")
 		}
 	}
 	return nil

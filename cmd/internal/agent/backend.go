@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
@@ -15,6 +14,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -28,14 +29,14 @@ func (m *member) Leader() string { return m.leader.get() }
 
 func (m *member) Drain(_ context.Context, yes bool) error {
 	if !yes && m.file.get().Leaves {
-		return orrery.Errorf(
-			orrery.Conflict,
+		return check.Errorf(
+			check.Conflict,
 			"%s gets no new work because it is leaving the cluster: to keep it, run orrery member join there",
 			m.name,
 		)
 	}
 	if err := m.setDrain(yes); err != nil {
-		return orrery.Errorf(orrery.Unavailable,
+		return check.Errorf(check.Unavailable,
 			"the change is in force, but could not be saved yet, so a restart of %s may undo it: %v", m.name, err)
 	}
 	return nil
@@ -99,21 +100,21 @@ func memberOf(i gossip.Info, own string) api.Member {
 
 func (b backend) Ready() error {
 	if err := b.rejection(); err != nil {
-		return orrery.Errorf(orrery.Unavailable, "%v", err)
+		return check.Errorf(check.Unavailable, "%v", err)
 	}
 	switch s := b.Standing(); {
 	case s.Leader == "":
-		return orrery.Errorf(orrery.Unavailable, "no leader is known: %s", s.Waits)
+		return check.Errorf(check.Unavailable, "no leader is known: %s", s.Waits)
 	case b.replica.hasDiverged():
 		return b.divergedError()
 	case !s.CaughtUp:
-		return orrery.Errorf(orrery.Unavailable, "%s", b.whyBehind())
+		return check.Errorf(check.Unavailable, "%s", b.whyBehind())
 	}
 	return nil
 }
 
 func (b backend) divergedError() error {
-	return orrery.Errorf(orrery.Unavailable, "the state of %s has diverged from that of the other servers", b.name)
+	return check.Errorf(check.Unavailable, "the state of %s has diverged from that of the other servers", b.name)
 }
 
 func (b backend) Standing() gateway.Standing {
@@ -157,7 +158,7 @@ func (b backend) Leave(_ context.Context, now bool) error {
 
 func (b backend) Join(context.Context) error {
 	if !b.cancelLeave() {
-		return orrery.Errorf(orrery.Conflict, "%s is a member of its cluster and is not leaving", b.name)
+		return check.Errorf(check.Conflict, "%s is a member of its cluster and is not leaving", b.name)
 	}
 	return nil
 }
@@ -224,12 +225,12 @@ func (b backend) Backup(ctx context.Context, w io.Writer) error {
 
 func (b backend) ChooseState() error {
 	if b.raft == nil {
-		return orrery.Invalidf("%s is not a server, and has no state", b.name)
+		return check.Invalidf("%s is not a server, and has no state", b.name)
 	}
 	return b.replica.choose()
 }
 
-var errNoServer = orrery.Errorf(orrery.Unavailable, "this member is not a server")
+var errNoServer = check.Errorf(check.Unavailable, "this member is not a server")
 
 func (b backend) Events(index uint64, nth uint32) (events <-chan *orrerypb.Event, all bool, stop func()) {
 	if b.state == nil {
@@ -249,7 +250,7 @@ func (b backend) RoundTripper(member string) http.RoundTripper {
 // testRun is the member's [httpapi.TestRun].
 func (m *clusterMember) testRun(
 	ctx context.Context, run *orrerypb.RunAttempt, each func(spool.Record) error,
-) (orrery.Result, error) {
+) (execution.Result, error) {
 	run.Cluster = m.clusterID()
 	return m.executor.TestRun(ctx, run, each)
 }

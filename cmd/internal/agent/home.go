@@ -8,12 +8,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/lineage"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 )
 
@@ -61,7 +62,7 @@ func (m *member) warnDisplaced(why string) {
 func (m *member) dropForeign() {
 	m.former = slices.DeleteFunc(slices.Clone(m.former), m.dir.IsForeign)
 	var own []actors.ProcessFound
-	foreign := map[orrery.AttemptID]orrery.Fence{}
+	foreign := map[execution.AttemptID]execution.Fence{}
 	for _, p := range m.found {
 		if isPresumedLost(p) && m.dir.IsForeign(p.Run.GetIncarnation()) {
 			id, fence := wire.ToAttempt(p.Run.GetAttempt())
@@ -85,10 +86,10 @@ func (m *member) dropForeign() {
 // isPresumedLost reports whether an attempt has ended only because its supervisor has. The loss of a pod that a
 // supervisor has followed, which gives its result a start, was reported by Kubernetes.
 func isPresumedLost(p actors.ProcessFound) bool {
-	if p.Ended == nil || p.Ended.Reason != orrery.ReasonRestarted {
+	if p.Ended == nil || p.Ended.Reason != execution.ReasonRestarted {
 		return false
 	}
-	return p.Run.GetExecutor() != orrery.ExecutorKubernetes || p.Ended.Started.IsZero()
+	return p.Run.GetExecutor() != option.ExecutorKubernetes || p.Ended.Started.IsZero()
 }
 
 // settlingSupervisor is a Supervisor that settles the data directory with its first lease, before any attempt starts.

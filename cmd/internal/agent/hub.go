@@ -11,11 +11,11 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/link"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -43,7 +43,7 @@ func (m *clusterMember) openHub(context.Context) error {
 	}
 	m.workers.hub = link.NewHub(cfg)
 	m.workers.violations = make(chan violation, auditBurst)
-	m.workers.copies = make(chan *orrerypb.WorkerCopy, orrery.MaxRemoteWorkers)
+	m.workers.copies = make(chan *orrerypb.WorkerCopy, placement.MaxRemoteWorkers)
 	m.onClose(m.workers.hub.Close)
 	return nil
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -53,7 +53,7 @@ func (m *clusterMember) recordCopy(ctx context.Context, c *orrerypb.WorkerCopy) 
 		case <-ctx.Done():
 			return err
 		}
-		if code := orrery.CodeOf(err); code != orrery.Unavailable && code != orrery.Unknown {
+		if code := check.CodeOf(err); code != check.Unavailable && code != check.Unknown {
 			break
 		}
 	}

@@ -9,13 +9,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // waitIfLeft keeps the agent of a member that has left its cluster running but idle, until its
@@ -123,7 +123,7 @@ func (a leftBackend) Leader() string        { return "" }
 func (a leftBackend) Members() []api.Member { return nil }
 
 func (a leftBackend) Ready() error {
-	return orrery.Errorf(orrery.Unavailable, "%s left its cluster on %s; to bring it back: orrery member join",
+	return check.Errorf(check.Unavailable, "%s left its cluster on %s; to bring it back: orrery member join",
 		a.self, a.left.Format(time.RFC3339))
 }
 

@@ -6,11 +6,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -207,7 +207,7 @@ func (m *clusterMember) ask(ctx context.Context, r *orrerypb.Request) (*orrerypb
 		return nil, err
 	}
 	if a := response.GetAnswer(); a.GetCode() != "" {
-		return nil, orrery.Errorf(orrery.Code(a.GetCode()), "%s", a.GetText())
+		return nil, check.Errorf(check.Code(a.GetCode()), "%s", a.GetText())
 	}
 	if r.GetStatus().GetConsistent() && m.isRaftLeader() { // a new leader's first request
 		m.versions.setState(response.GetVersion())

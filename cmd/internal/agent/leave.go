@@ -3,8 +3,8 @@ package agent
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // drainTag is a gossip tag of members that get no new work. Its value says what the member does
@@ -161,7 +161,7 @@ func (m *member) drain() {
 // endAttempts ends all attempts on this member and waits for them.
 func (m *member) endAttempts() {
 	m.await("attempts to end", m.cfg.StopTimeout, func() bool {
-		m.executor.EndAll(orrery.ReasonShutdown)
+		m.executor.EndAll(execution.ReasonShutdown)
 		return m.executor.Count() == 0
 	})
 }

@@ -16,7 +16,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
@@ -275,7 +274,7 @@ func (m *member) memoryShortage() *api.MemoryUse {
 
 // resources returns the member's resources, other than its slots.
 func (m *member) resources() map[string]int64 {
-	all := map[string]int64{orrery.ResourceCPU: int64(runtime.NumCPU()), orrery.ResourceMemory: host.Memory()}
+	all := map[string]int64{placement.ResourceCPU: int64(runtime.NumCPU()), placement.ResourceMemory: host.Memory()}
 	given, _ := m.cfg.Amounts() // the configuration was checked
 	maps.Copy(all, given)
 	return all
@@ -374,7 +373,7 @@ func (m *member) handleEvent(actor string, event any) {
 	}
 }
 
-// onlySu returns [orrery.Candidate.OnlySu].
+// onlySu returns [placement.Candidate.OnlySu].
 func (m *member) onlySu() string {
 	if m.cfg.DisableSu {
 		return placement.NoSu

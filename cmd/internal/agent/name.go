@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/transport"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // A member's name belongs to its data, not to its host: a server's vote and its running attempts are tied to it. So a
@@ -71,7 +71,7 @@ func (m *member) chooseName(stored, host string) error {
 		m.log.Info("this member keeps the name stored in its data directory",
 			"member", m.name, "host", host, "data_dir", m.cfg.DataDir)
 	}
-	if err := orrery.CheckMemberName(m.name); err != nil {
+	if err := check.MemberName(m.name); err != nil {
 		return fmt.Errorf("node-name %q: %w", m.name, err)
 	}
 	m.save("the member's name will change with the host name", func(n *memberState) { n.Name = m.name })

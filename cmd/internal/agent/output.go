@@ -9,12 +9,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -28,8 +28,8 @@ type outputs struct {
 	disk   *diskHealth // the sender keeps its notes there
 
 	mu      sync.Mutex
-	running map[orrery.Fence]orrery.AttemptID     // whose output is sent
-	early   map[orrery.Fence]*orrerypb.RunAttempt // whose output is sent if an archive is set before they end
+	running map[execution.Fence]execution.AttemptID  // whose output is sent
+	early   map[execution.Fence]*orrerypb.RunAttempt // whose output is sent if an archive is set before they end
 
 	awaited time.Time // since when only output keeps the member from leaving; only serve uses it
 }
@@ -54,12 +54,14 @@ func (m *member) openOutputs(context.Context) (err error) {
 		m.log.Warn("cannot read which output was not sent before the restart: it will not reach the archive",
 			"error", err)
 	}
-	m.outputs.running = map[orrery.Fence]orrery.AttemptID{}
-	m.outputs.early = map[orrery.Fence]*orrerypb.RunAttempt{}
+	m.outputs.running = map[execution.Fence]execution.AttemptID{}
+	m.outputs.early = map[execution.Fence]*orrerypb.RunAttempt{}
 	for _, p := range m.found {
 		m.outputs.started(p.Run, time.Time{})
 		if p.Ended != nil {
-			m.outputs.observe(actors.ProcessEnded{Fence: orrery.Fence(p.Run.GetAttempt().GetFence()), Result: *p.Ended})
+			m.outputs.observe(
+				actors.ProcessEnded{Fence: execution.Fence(p.Run.GetAttempt().GetFence()), Result: *p.Ended},
+			)
 		}
 	}
 	m.outputs.reader = offload.NewReader(filepath.Join(m.cfg.DataDir, "archived"), m.outputs.bucket)
@@ -112,8 +114,8 @@ func (o *outputs) observe(msg any) {
 	if !sent {
 		return
 	}
-	if end.Result.Reason == orrery.ReasonRefused {
-		end.Result = orrery.Result{} // the attempt never began, so the cause of the refusal is not its output
+	if end.Result.Reason == execution.ReasonRefused {
+		end.Result = execution.Result{} // the attempt never began, so the cause of the refusal is not its output
 	}
 	o.disk.awaitWrite(func() { o.sender.Ended(id, end.Result) })
 }
@@ -145,7 +147,7 @@ func (m *member) outputSettled() bool {
 	ids := slices.Collect(maps.Values(m.outputs.running))
 	m.outputs.mu.Unlock()
 	// The executor learns of an end before the sender does.
-	running := slices.DeleteFunc(ids, func(id orrery.AttemptID) bool { return !m.executor.Running(id) })
+	running := slices.DeleteFunc(ids, func(id execution.AttemptID) bool { return !m.executor.Running(id) })
 	return m.outputs.sender.Backlog().Open <= len(running)
 }
 

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/pod"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/pod/sweep"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/kube"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/health"
 )
 
@@ -55,7 +55,7 @@ func (m *member) awaitDependent() {
 	if m.executor.Dependent() > 0 && !m.isDraining() {
 		m.peers.setDrainTag(tagStopping)
 	}
-	var handedBack []orrery.Fence
+	var handedBack []execution.Fence
 	m.await("attempts to end", m.cfg.StopTimeout, func() bool {
 		handedBack = append(handedBack, m.executor.HandBack()...)
 		return m.executor.Dependent() == 0

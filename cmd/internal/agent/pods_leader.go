@@ -6,10 +6,13 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/pod/sweep"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -44,7 +47,7 @@ func (m *clusterMember) judgePods(
 		return nil, ctx.Err()
 	}
 	if m.leader.get() != m.name {
-		return nil, orrery.Errorf(orrery.Unavailable, "%s is not the leader", m.name)
+		return nil, check.Errorf(check.Unavailable, "%s is not the leader", m.name)
 	}
 	list, err := m.ask(ctx, &orrerypb.Request{
 		Body: &orrerypb.Request_ListWorkers{ListWorkers: &orrerypb.ListWorkersRequest{Consistent: true}},
@@ -52,11 +55,11 @@ func (m *clusterMember) judgePods(
 	if err != nil {
 		return nil, err
 	}
-	from := sweep.Asker{Member: member, Scope: orrery.AllScopes, Remote: admission != 0}
+	from := sweep.Asker{Member: member, Scope: access.AllScopes, Remote: admission != 0}
 	if admission != 0 {
 		i := slices.IndexFunc(list.Workers, func(w *orrerypb.WorkerRecord) bool { return w.Admission == admission })
 		if i < 0 {
-			return nil, orrery.Errorf(orrery.Forbidden, "the worker %s was removed", member)
+			return nil, check.Errorf(check.Forbidden, "the worker %s was removed", member)
 		}
 		from.Scope = list.Workers[i].Scope
 	}
@@ -84,7 +87,7 @@ func (m *clusterMember) presences(records []*orrerypb.WorkerRecord) func(string)
 		switch {
 		case listed.Status == api.MemberLeft:
 			known[listed.Name] = sweep.Removed
-		case listed.Status == api.MemberAlive && slices.Contains(listed.Executors, orrery.ExecutorKubernetes):
+		case listed.Status == api.MemberAlive && slices.Contains(listed.Executors, option.ExecutorKubernetes):
 			known[listed.Name] = sweep.Present
 		default:
 			known[listed.Name] = sweep.Silent
@@ -99,10 +102,10 @@ func (m *clusterMember) presences(records []*orrerypb.WorkerRecord) func(string)
 }
 
 // latestExecution reads an execution linearizably. It returns nil if the state does not have it.
-func (m *clusterMember) latestExecution(ctx context.Context, id orrery.ExecutionID) (*orrerypb.ExecutionRecord, error) {
+func (m *clusterMember) latestExecution(ctx context.Context, id execution.ID) (*orrerypb.ExecutionRecord, error) {
 	get := &orrerypb.GetExecutionRequest{Consistent: true, Id: uint64(id)}
 	response, err := m.ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_GetExecution{GetExecution: get}})
-	if orrery.CodeOf(err) == orrery.NotFound {
+	if check.CodeOf(err) == check.NotFound {
 		return nil, nil
 	}
 	if err != nil {

@@ -8,10 +8,10 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -58,7 +58,7 @@ func (m *member) openRecording(cfg *host.Config) {
 	})
 }
 
-var errNoRecording = orrery.Errorf(orrery.NotFound, "recording is disabled on this member by recording: 0")
+var errNoRecording = check.Errorf(check.NotFound, "recording is disabled on this member by recording: 0")
 
 func (m *member) Recording() (api.Recording, error) {
 	if m.recording == nil {
@@ -73,7 +73,7 @@ func (m *member) SaveRecording(ctx context.Context, w io.Writer, masked bool) er
 		return errNoRecording
 	}
 	if err := m.recorder.Flush(); err != nil {
-		return orrery.Errorf(orrery.Unavailable, "recording has stopped: %v", err)
+		return check.Errorf(check.Unavailable, "recording has stopped: %v", err)
 	}
 	return m.recording.Save(ctx, w, masked)
 }

@@ -8,7 +8,6 @@ import (
 	"os"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -20,6 +19,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -172,10 +172,10 @@ func (workerBackend) Lags() map[string]uint64 { return nil }
 func (b workerBackend) Ready() error {
 	switch servers := b.peers.liveServers(); {
 	case len(servers) == 0:
-		return orrery.Errorf(orrery.Unavailable, "%s has no link to a server at %s: its log says why",
+		return check.Errorf(check.Unavailable, "%s has no link to a server at %s: its log says why",
 			b.name, b.cfg.Connect)
 	case !slices.Contains(servers, b.Leader()):
-		return orrery.Errorf(orrery.Unavailable, "%s has links to %s, but none to a leader", b.name, joinNames(servers))
+		return check.Errorf(check.Unavailable, "%s has links to %s, but none to a leader", b.name, joinNames(servers))
 	}
 	return nil
 }

@@ -11,10 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // statePath is where a server offers its state to other members. It is not part of the API.
@@ -202,8 +202,8 @@ func (r *replica) report() *api.Comparison {
 // choose makes this server's state the one from which the others are rebuilt.
 func (r *replica) choose() error {
 	if c := r.report(); c == nil || c.States == nil {
-		return orrery.Errorf(
-			orrery.Conflict, "there is nothing to choose: %s has found no states that differ without a majority",
+		return check.Errorf(
+			check.Conflict, "there is nothing to choose: %s has found no states that differ without a majority",
 			r.m.name,
 		)
 	}

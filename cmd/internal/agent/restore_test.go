@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	orreryclient "github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // operator returns the client that the command line uses.
@@ -31,7 +31,7 @@ func (r *running) restore(snapshot []byte, runMissed bool) {
 	var err error
 	r.until("restore", func() bool {
 		err = r.operator().RestoreSnapshot(r.t.Context(), bytes.NewReader(snapshot), api.RestoreOptions{RunMissed: runMissed})
-		return orrery.CodeOf(err) != orrery.Unavailable
+		return check.CodeOf(err) != check.Unavailable
 	})
 	if err != nil {
 		r.t.Fatal(err)

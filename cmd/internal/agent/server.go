@@ -10,11 +10,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -182,7 +182,7 @@ func (m *clusterMember) refuseStaleRead(request *orrerypb.ClientRequest) bool {
 		return false
 	}
 	refusal := &orrerypb.Answer{
-		Code: string(orrery.Unavailable),
+		Code: string(check.Unavailable),
 		Text: m.whyBehind(),
 	}
 	m.transport.Send(actors.Address{

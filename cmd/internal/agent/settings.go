@@ -6,12 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/message"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -111,16 +111,16 @@ func (r *settingsReport) send(
 	}
 	r.isApplied = true
 	r.isRecorded = remembers
-	return jobs.DescribeSettingChanges(current, wanted), nil
+	return job.DescribeSettingChanges(current, wanted), nil
 }
 
 // configuredSettings returns the cluster's settings in a server's configuration. Those that it lacks are zero.
-func configuredSettings(c *config.Config) (orrery.ClusterConfig, error) {
+func configuredSettings(c *config.Config) (job.ClusterConfig, error) {
 	hooks, err := c.Hooks()
 	if err != nil {
-		return orrery.ClusterConfig{}, err
+		return job.ClusterConfig{}, err
 	}
-	own := orrery.ClusterConfig{Zone: c.Timezone, DkronPlacement: c.DkronPlacement, Notify: hooks.Wants()}
+	own := job.ClusterConfig{Zone: c.Timezone, DkronPlacement: c.DkronPlacement, Notify: hooks.Wants()}
 	if c.Compat != "" {
 		err = own.Compat.UnmarshalText([]byte(c.Compat))
 	}
@@ -129,7 +129,7 @@ func configuredSettings(c *config.Config) (orrery.ClusterConfig, error) {
 
 // overwrite returns the settings with all values of the leader's configuration. It is for a state that cannot tell
 // which of them have changed.
-func overwrite(current, own orrery.ClusterConfig) orrery.ClusterConfig {
+func overwrite(current, own job.ClusterConfig) job.ClusterConfig {
 	current.Zone = cmp.Or(own.Zone, current.Zone)
 	current.Compat = cmp.Or(own.Compat, current.Compat)
 	current.DkronPlacement = own.DkronPlacement || current.DkronPlacement
@@ -142,14 +142,14 @@ const leaderRecord = ""
 
 // merge returns the settings with the values that are new in the server's configuration, and the records to update.
 func (r *settingsReport) merge(
-	current, own orrery.ClusterConfig, records []*orrerypb.ConfiguredSettings,
-) (wanted orrery.ClusterConfig, updates []*orrerypb.ConfiguredSettings) {
+	current, own job.ClusterConfig, records []*orrerypb.ConfiguredSettings,
+) (wanted job.ClusterConfig, updates []*orrerypb.ConfiguredSettings) {
 	// Only the leader sends notifications, so only its receivers decide which starts and ends are queued.
-	receivers := orrery.ClusterConfig{Notify: orrery.ClusterNotify{Before: own.Notify.Before, After: own.Notify.After}}
-	own.Notify = orrery.ClusterNotify{When: own.Notify.When}
+	receivers := job.ClusterConfig{Notify: job.ClusterNotify{Before: own.Notify.Before, After: own.Notify.After}}
+	own.Notify = job.ClusterNotify{When: own.Notify.When}
 
 	s := settingSources{current: current, own: own}
-	var formerReceivers orrery.ClusterConfig
+	var formerReceivers job.ClusterConfig
 	for _, record := range records {
 		values := wire.ToConfig(record.GetConfig())
 		switch record.GetServer() {
@@ -164,16 +164,16 @@ func (r *settingsReport) merge(
 
 	// Without its key, a setting keeps its value. Only notify-when returns to its default.
 	wanted = current
-	if own.Zone != "" && isNew(s, func(c orrery.ClusterConfig) string { return c.Zone }) {
+	if own.Zone != "" && isNew(s, func(c job.ClusterConfig) string { return c.Zone }) {
 		wanted.Zone = own.Zone
 	}
-	if own.Compat != orrery.CompatDefault && isNew(s, func(c orrery.ClusterConfig) orrery.Compat { return c.Compat }) {
+	if own.Compat != schedule.CompatDefault && isNew(s, func(c job.ClusterConfig) schedule.Compat { return c.Compat }) {
 		wanted.Compat = own.Compat
 	}
-	if own.DkronPlacement && isNew(s, func(c orrery.ClusterConfig) bool { return c.DkronPlacement }) {
+	if own.DkronPlacement && isNew(s, func(c job.ClusterConfig) bool { return c.DkronPlacement }) {
 		wanted.DkronPlacement = true
 	}
-	if isNew(s, func(c orrery.ClusterConfig) orrery.News { return c.Notify.When }) {
+	if isNew(s, func(c job.ClusterConfig) job.News { return c.Notify.When }) {
 		wanted.Notify.When = own.Notify.When
 	}
 	if s.former == nil || *s.former != own {
@@ -194,25 +194,25 @@ func (r *settingsReport) merge(
 
 // settingSources has the values that decide whether a server's configuration changes a setting.
 type settingSources struct {
-	current orrery.ClusterConfig   // in force
-	own     orrery.ClusterConfig   // in the server's configuration
-	former  *orrery.ClusterConfig  // in its latest report; nil: this is its first
-	others  []orrery.ClusterConfig // in the other servers' latest reports
+	current job.ClusterConfig   // in force
+	own     job.ClusterConfig   // in the server's configuration
+	former  *job.ClusterConfig  // in its latest report; nil: this is its first
+	others  []job.ClusterConfig // in the other servers' latest reports
 }
 
 // isNew reports whether the operator has changed a setting in the server's configuration. In a server's first report,
 // a value is new if no other server has it, as when servers are replaced instead of edited. Such a value replaces the
 // default or another server's value, but never one that an admin has chosen.
-func isNew[T comparable](s settingSources, of func(orrery.ClusterConfig) T) bool {
+func isNew[T comparable](s settingSources, of func(job.ClusterConfig) T) bool {
 	if s.former != nil {
 		return of(s.own) != of(*s.former)
 	}
 	isConfigured := func(value T) bool {
-		return slices.ContainsFunc(s.others, func(other orrery.ClusterConfig) bool { return of(other) == value })
+		return slices.ContainsFunc(s.others, func(other job.ClusterConfig) bool { return of(other) == value })
 	}
 	var unset T
 	if of(s.own) == unset || isConfigured(of(s.own)) {
 		return false
 	}
-	return of(s.current) == of(orrery.ClusterConfig{}.WithDefaults()) || isConfigured(of(s.current))
+	return of(s.current) == of(job.ClusterConfig{}.WithDefaults()) || isConfigured(of(s.current))
 }

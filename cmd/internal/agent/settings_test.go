@@ -9,8 +9,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -18,7 +19,7 @@ import (
 // settingsState imitates the part of the state that a settingsReport uses.
 type settingsState struct {
 	version   uint32
-	config    orrery.ClusterConfig
+	config    job.ClusterConfig
 	records   []*orrerypb.ConfiguredSettings
 	writes    int
 	afterRead func() // nil: nothing happens between a read and a write
@@ -94,16 +95,16 @@ func TestAnElectionKeepsEverySettingOfAnAdmin(t *testing.T) {
 	s := &settingsState{version: 9}
 	s.report(t, "a", true, file)
 	s.report(t, "b", false, file)
-	configured := orrery.ClusterConfig{
-		Zone: "Europe/Berlin", Compat: orrery.CompatDkron, DkronPlacement: true,
-		Notify: orrery.ClusterNotify{Before: true, After: orrery.NotifyEndsAll, When: orrery.NewsSlow},
+	configured := job.ClusterConfig{
+		Zone: "Europe/Berlin", Compat: schedule.CompatDkron, DkronPlacement: true,
+		Notify: job.ClusterNotify{Before: true, After: job.NotifyEndsAll, When: job.NewsSlow},
 	}
 	if s.config != configured.WithDefaults() {
 		t.Errorf("a new cluster has %+v", s.config)
 	}
-	s.config = orrery.ClusterConfig{}
+	s.config = job.ClusterConfig{}
 	s.report(t, "b", true, file)
-	if s.config != (orrery.ClusterConfig{}) || s.writes != 2 {
+	if s.config != (job.ClusterConfig{}) || s.writes != 2 {
 		t.Errorf("after an election and %d writes, the cluster has %+v", s.writes, s.config)
 	}
 }
@@ -111,7 +112,7 @@ func TestAnElectionKeepsEverySettingOfAnAdmin(t *testing.T) {
 func TestOnlyTheLeadersReceiversDecideWhatIsQueued(t *testing.T) {
 	hooked := config.Config{WebhookEndpoint: "http://127.0.0.1/after"}
 	s := &settingsState{version: 9}
-	wantAfter := func(when string, want orrery.NotifyEnds) {
+	wantAfter := func(when string, want job.NotifyEnds) {
 		t.Helper()
 		if got := s.config.Notify.After; got != want {
 			t.Errorf("%s: notify_after is %v, want %v", when, got, want)
@@ -119,11 +120,11 @@ func TestOnlyTheLeadersReceiversDecideWhatIsQueued(t *testing.T) {
 	}
 	s.report(t, "a", true, hooked)
 	s.report(t, "b", false, config.Config{})
-	wantAfter("a follower has no webhook", orrery.NotifyEndsAll)
+	wantAfter("a follower has no webhook", job.NotifyEndsAll)
 	s.report(t, "b", true, config.Config{})
-	wantAfter("the leader has none", orrery.NotifyEndsNone)
+	wantAfter("the leader has none", job.NotifyEndsNone)
 	s.report(t, "a", true, hooked)
-	wantAfter("the leader has one again", orrery.NotifyEndsAll)
+	wantAfter("the leader has one again", job.NotifyEndsAll)
 }
 
 func TestAReportUndoesNoSimultaneousChange(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -151,7 +151,7 @@ const separateTimeout = 2 * time.Second
 
 func (s sharingSupervisor) Start(p actors.StartProcess) {
 	kind := p.Run.GetExecutor()
-	if (kind != orrery.ExecutorShell && kind != orrery.ExecutorHTTP) || len(p.Run.GetSecrets()) > 0 {
+	if (kind != option.ExecutorShell && kind != option.ExecutorHTTP) || len(p.Run.GetSecrets()) > 0 {
 		ctx, cancel := context.WithTimeout(context.Background(), separateTimeout)
 		defer cancel()
 		if err := s.m.separateSupervisors(ctx, "a job needs this release"); err != nil {

@@ -14,15 +14,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // clusterOnly lists the reasons that need a second member: one that stops responding, loses its leader, or gets an
 // attempt only after it was cancelled. TestWhyInSimulation covers them, in the case of the same name.
-var clusterOnly = []orrery.Reason{orrery.ReasonSilent, orrery.ReasonCutOff, orrery.ReasonRefused, orrery.ReasonResumed}
+var clusterOnly = []execution.Reason{
+	execution.ReasonSilent, execution.ReasonCutOff, execution.ReasonRefused, execution.ReasonResumed,
+}
 
 const (
 	noRetries = "\nThe default is retries: 0."
@@ -39,39 +41,39 @@ type reasonCase struct {
 }
 
 // reasonCases has, for each reason, steps that make an execution end for it.
-var reasonCases = map[orrery.Reason]reasonCase{
-	orrery.ReasonParameters: {
+var reasonCases = map[execution.Reason]reasonCase{
+	execution.ReasonParameters: {
 		func(a *reasonAgent) { a.runParent(fields{"params": fields{"rows": fields{}}}) },
 		"It did not start: a parameter was missing or wrong. That is never retried." + output +
 			"parameter rows: missing: no job in needs has the result rows, and there is no default",
 	},
-	orrery.ReasonIncomplete: {
+	execution.ReasonIncomplete: {
 		func(a *reasonAgent) {
 			a.putAndRun("false", fields{"each": fields{"n": []string{"x", "y"}}})
-			a.awaitReason(orrery.ReasonExit)
+			a.awaitReason(execution.ReasonExit)
 			a.must("POST", "/v1/executions/1/items:done", fields{"items": []string{"x"}})
 		},
 		"1 of 2 items done or skipped, 1 left for a retry. Marked as done: x. Did not succeed earlier: y. " +
 			"To run only the items that did not succeed: orrery execution retry 2. It is a repair of execution N.",
 	},
-	orrery.ReasonRejected: {
+	execution.ReasonRejected: {
 		func(a *reasonAgent) {
 			a.putAndRun("true", fields{"approval": true})
 			a.must("POST", "/v1/executions/1/reject", fields{"note": "no"})
 		},
 		`It was rejected by a user at TIME, with the note "no". To ask again, run orrery execution retry 1.`,
 	},
-	orrery.ReasonUnapproved: {
+	execution.ReasonUnapproved: {
 		func(a *reasonAgent) { a.putAndRun("true", fields{"approval": fields{"within": "1s"}}) },
 		"It was skipped: nobody had approved it by TIME. To ask again, run orrery execution retry 1.\n" +
 			"The job sets approval.within: 1s.",
 	},
-	orrery.ReasonResults: {
+	execution.ReasonResults: {
 		func(a *reasonAgent) { a.putAndRun(`echo rows > "$ORRERY_RESULTS"`, nil) },
 		"Attempt 1 of 1 failed on n1: its results could not be read." + noRetries + output +
 			"results: line 1: expected name=value; for values of several lines, write one JSON object",
 	},
-	orrery.ReasonNoPing: {
+	execution.ReasonNoPing: {
 		func(a *reasonAgent) {
 			a.must("POST", "/v1/jobs", fields{
 				"name":           "a",
@@ -82,7 +84,7 @@ var reasonCases = map[orrery.Reason]reasonCase{
 		},
 		"It was skipped because no ping arrived in time.\nThe job sets start_deadline: 2s.",
 	},
-	orrery.ReasonElsewhere: {
+	execution.ReasonElsewhere: {
 		func(a *reasonAgent) {
 			a.must("POST", "/v1/jobs", fields{
 				"name":            "a",
@@ -95,41 +97,41 @@ var reasonCases = map[orrery.Reason]reasonCase{
 		},
 		"It was skipped because its job runs elsewhere, so the cluster cannot start it. It was booked, with the key k.",
 	},
-	orrery.ReasonUnmet: {
+	execution.ReasonUnmet: {
 		func(a *reasonAgent) { a.waitForImport(fields{"start_deadline": "1s"}) },
 		"It was skipped because it gave up waiting for import.\nThe job sets start_deadline: 1s.",
 	},
-	orrery.ReasonExit: {
+	execution.ReasonExit: {
 		func(a *reasonAgent) { a.putAndRun("exit 3", nil) },
 		"Attempt 1 of 1 failed on n1 with exit code 3." + noRetries,
 	},
-	orrery.ReasonStartFailed: {
+	execution.ReasonStartFailed: {
 		func(a *reasonAgent) {
 			a.putAndRun("", fields{"executor_config": fields{"command": "pwd", "cwd": "/nowhere"}})
 		},
 		"Attempt 1 of 1 failed on n1: its process could not be started." +
 			noRetries + output + `cwd "/nowhere": no such file or directory`,
 	},
-	orrery.ReasonTimeout: {
+	execution.ReasonTimeout: {
 		func(a *reasonAgent) { a.putAndRun("sleep 1000", fields{"timeout": "1s"}) },
 		"Attempt 1 of 1 timed out on n1.\nThe job sets timeout: 1s." + output + "killed after its timeout of 1s",
 	},
-	orrery.ReasonDeadline: {
+	execution.ReasonDeadline: {
 		(*reasonAgent).endRetriesByDeadline,
 		"Attempt 1 of 11 failed on n1 with exit code 3; then it exceeded its deadline.\nThe job sets deadline: DURATION.",
 	},
-	orrery.ReasonStartDeadline: {
+	execution.ReasonStartDeadline: {
 		func(a *reasonAgent) { a.putAndRun("true", fields{"tags": unmatched, "start_deadline": "1s"}) },
 		"It was skipped because it could not start in time." + noMember + "\nThe job sets start_deadline: 1s.",
 	},
-	orrery.ReasonUser: {
+	execution.ReasonUser: {
 		func(a *reasonAgent) {
 			a.startProcess(nil)
 			a.must("POST", "/v1/jobs/a/executions/1/cancel", nil)
 		},
 		"It was stopped on n1: a user cancelled it." + output + "killed: it was cancelled",
 	},
-	orrery.ReasonReplaced: {
+	execution.ReasonReplaced: {
 		func(a *reasonAgent) {
 			a.startProcess(fields{"overlap": "replace"})
 			a.run("a")
@@ -137,22 +139,22 @@ var reasonCases = map[orrery.Reason]reasonCase{
 		"It was stopped on n1: a newer execution replaced it.\nThe job sets overlap: replace." +
 			output + "killed: a newer execution replaced it",
 	},
-	orrery.ReasonOverlap: {
+	execution.ReasonOverlap: {
 		func(a *reasonAgent) { a.put("a", "sleep 1000", fields{"schedule": "@every 1s", "overlap": "skip"}) },
 		"It was skipped because execution N of the job had not ended.\nThe job sets overlap: skip.",
 	},
-	orrery.ReasonQueueFull: {
+	execution.ReasonQueueFull: {
 		func(a *reasonAgent) { a.put("a", "sleep 1000", fields{"schedule": "@every 1s", "overlap": "queue"}) },
 		"It was skipped because the job's queue was full.\nThe default is queue_limit: 1.",
 	},
-	orrery.ReasonPiledUp: {
+	execution.ReasonPiledUp: {
 		func(a *reasonAgent) {
 			a.must("PUT", "/v1/resources/db", fields{"capacity": 1})
 			a.put("a", "sleep 1000", fields{"schedule": "* * * * * *", "uses": fields{"db": 1}})
 		},
 		"It was skipped because 10 due times of the job were already waiting for resources. To let more wait, set start_deadline.",
 	},
-	orrery.ReasonMisfire: {
+	execution.ReasonMisfire: {
 		func(a *reasonAgent) {
 			a.missDueTime(fields{"misfire": "skip"})
 			a.must("POST", "/v1/schedule/resume", nil)
@@ -160,33 +162,33 @@ var reasonCases = map[orrery.Reason]reasonCase{
 		"It was skipped because its due time was missed. The job does not catch up on missed due times. " +
 			"The schedule was paused at that time: from TIME until TIME.\nThe job sets misfire: skip.",
 	},
-	orrery.ReasonPaused: {
+	execution.ReasonPaused: {
 		func(a *reasonAgent) {
 			a.missDueTime(fields{})
 			a.put("a", "true", fields{"schedule": "@daily"})
 		},
 		"It was skipped because the job was edited while the schedule was paused.",
 	},
-	orrery.ReasonUnplaced: {
+	execution.ReasonUnplaced: {
 		func(a *reasonAgent) {
 			a.configure(fields{"misfire_after": misfireAfter.String()})
 			a.put("a", "true", fields{"schedule": "@every 1s", "tags": unmatched, "misfire": "skip"})
 		},
 		"It was skipped because no matching member was available in time." + noMember + "\nThe job sets misfire: skip.",
 	},
-	orrery.ReasonDisabled: {
+	execution.ReasonDisabled: {
 		func(a *reasonAgent) { a.runParent(fields{"disabled": true}) },
 		"It was skipped because the job was disabled at the time.\nThe job sets disabled: true.",
 	},
-	orrery.ReasonEarly: {
+	execution.ReasonEarly: {
 		func(a *reasonAgent) { a.runParent(fields{"starts_at": "2100-01-01T00:00:00Z"}) },
 		"It was skipped because its job had not reached its starts_at.\nThe job sets starts_at: 2100-01-01T00:00:00Z.",
 	},
-	orrery.ReasonOver: {
+	execution.ReasonOver: {
 		func(a *reasonAgent) { a.runParent(fields{"expires_at": "2001-01-01T00:00:00Z"}) },
 		"It was skipped because its job had expired or completed.\nThe job sets expires_at: 2001-01-01T00:00:00Z.",
 	},
-	orrery.ReasonDeleted: {
+	execution.ReasonDeleted: {
 		func(a *reasonAgent) {
 			a.putAndRun("true", fields{"tags": unmatched})
 			a.must("DELETE", "/v1/jobs/a", nil)
@@ -194,7 +196,7 @@ var reasonCases = map[orrery.Reason]reasonCase{
 		},
 		"It never started: its job was deleted.",
 	},
-	orrery.ReasonShutdown: {
+	execution.ReasonShutdown: {
 		func(a *reasonAgent) {
 			a.startProcess(nil)
 			a.stopCleanly()
@@ -203,7 +205,7 @@ var reasonCases = map[orrery.Reason]reasonCase{
 		"Attempt 1 of 1 was lost: n1 was stopped or deleted. No retries were left." +
 			noRetries + output + "killed: this member was stopped",
 	},
-	orrery.ReasonRestarted: {
+	execution.ReasonRestarted: {
 		func(a *reasonAgent) {
 			supervisor := a.startProcess(nil)
 			if err := supervisor.Kill(); err != nil {
@@ -214,12 +216,12 @@ var reasonCases = map[orrery.Reason]reasonCase{
 			noRetries +
 			output + "killed: the supervisor of its member ended",
 	},
-	orrery.ReasonRestored: {
+	execution.ReasonRestored: {
 		func(a *reasonAgent) {
 			a.startProcess(nil)
 			snapshot := a.must("GET", "/v1/snapshot", nil)
 			a.must("POST", "/v1/jobs/a/executions/1/cancel", nil)
-			a.awaitReason(orrery.ReasonUser)
+			a.awaitReason(execution.ReasonUser)
 			a.must("DELETE", "/v1/jobs/a/executions", nil) // so that its end is unknown
 			a.restore([]byte(snapshot), false)
 		},
@@ -243,7 +245,7 @@ var varying = []struct {
 func TestWhyKnowsEveryReason(t *testing.T) {
 	t.Parallel()
 	for _, name := range allReasons(t) {
-		reason := orrery.Reason(name)
+		reason := execution.Reason(name)
 		if slices.Contains(clusterOnly, reason) {
 			if !slices.ContainsFunc(whyCases, func(c whyCase) bool { return c.about == name }) {
 				t.Errorf("whyCases has no case for the reason %s", name)
@@ -289,7 +291,7 @@ func TestWhyKnowsWhatHoldsRunsBack(t *testing.T) {
 					)
 				})
 				a.must("POST", "/v1/pauses/p/end", nil)
-				a.execution = a.awaitReason(orrery.ReasonPaused).ID
+				a.execution = a.awaitReason(execution.ReasonPaused).ID
 			},
 			"It was skipped because it was due in the pause p. The pause p covers the job until TIME.",
 		},
@@ -322,7 +324,7 @@ func TestWhyKnowsWhatHoldsRunsBack(t *testing.T) {
 			"It is waiting for its turn: the job's other executions go first, and so do earlier executions of its backfill. It is the run for DATE in backfill 1.",
 		},
 	} {
-		t.Run(name, func(t *testing.T) { c.run(t, orrery.ReasonNone) })
+		t.Run(name, func(t *testing.T) { c.run(t, execution.ReasonNone) })
 	}
 }
 
@@ -372,7 +374,7 @@ func TestWhyKnowsWhatARunIsFor(t *testing.T) {
 		"repaired": {
 			func(a *reasonAgent) {
 				a.putAndRun("exit 3", nil)
-				a.execution = a.awaitReason(orrery.ReasonExit).ID
+				a.execution = a.awaitReason(execution.ReasonExit).ID
 				a.must("POST", "/v1/executions/1/retry", nil)
 			},
 			"Attempt 1 of 1 failed on n1 with exit code 3. Execution 2 is its repair." + noRetries,
@@ -380,7 +382,7 @@ func TestWhyKnowsWhatARunIsFor(t *testing.T) {
 		"marked as done": {
 			func(a *reasonAgent) {
 				a.putAndRun("exit 3", nil)
-				a.awaitReason(orrery.ReasonExit)
+				a.awaitReason(execution.ReasonExit)
 				a.must("POST", "/v1/executions/1/done", fields{})
 				a.execution = "2"
 			},
@@ -404,12 +406,12 @@ func TestWhyKnowsWhatARunIsFor(t *testing.T) {
 			"It is waiting for 3 of db1: 3 of 4 are in use, by a 1; it is number 2 in line.",
 		},
 	} {
-		t.Run(name, func(t *testing.T) { c.run(t, orrery.ReasonNone) })
+		t.Run(name, func(t *testing.T) { c.run(t, execution.ReasonNone) })
 	}
 }
 
 // run provokes the case on a new agent. Unless that chooses what to explain, it is an execution that ends for reason.
-func (c reasonCase) run(t *testing.T, reason orrery.Reason) {
+func (c reasonCase) run(t *testing.T, reason execution.Reason) {
 	t.Parallel()
 	a := &reasonAgent{cfg: persistentConfig(t)}
 	a.running = start(t, a.cfg)
@@ -526,8 +528,8 @@ func (a *reasonAgent) endRetriesByDeadline() {
 			"retries":  10,
 			"retry":    fields{"backoff": fields{"initial": "1h", "max": "1h"}},
 		})
-		x := a.awaitReason(orrery.ReasonDeadline) // the list blames the deadline, not the exit code
-		if len(x.Attempts) == 1 && x.Attempts[0].Reason == string(orrery.ReasonExit) {
+		x := a.awaitReason(execution.ReasonDeadline) // the list blames the deadline, not the exit code
+		if len(x.Attempts) == 1 && x.Attempts[0].Reason == string(execution.ReasonExit) {
 			if x.ExitCode != 3 {
 				a.t.Errorf("the list shows the exit code %d, want 3", x.ExitCode)
 			}
@@ -538,7 +540,7 @@ func (a *reasonAgent) endRetriesByDeadline() {
 }
 
 // awaitReason waits until the list of executions has one of a that has ended for a reason.
-func (a *reasonAgent) awaitReason(reason orrery.Reason) api.Execution {
+func (a *reasonAgent) awaitReason(reason execution.Reason) api.Execution {
 	a.t.Helper()
 	return a.await(fmt.Sprintf("an execution with the reason %s", reason), func(x api.Execution) bool {
 		return x.Closed() && x.Reason == string(reason)

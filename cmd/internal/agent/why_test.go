@@ -12,11 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -362,7 +362,7 @@ func allReasons(t *testing.T) (all []string) {
 			}
 		}
 	}
-	for _, reason := range orrery.Reasons {
+	for _, reason := range execution.Reasons {
 		if !slices.Contains(all, string(reason)) {
 			t.Errorf("the reason %s is not found in the sources", reason)
 		}

@@ -6,10 +6,11 @@ import (
 	"errors"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -36,13 +37,13 @@ func (a *ApprovalRule) UnmarshalJSON(data []byte) error {
 	if value.Kind == yaml.Map {
 		err := value.Decode((*plainApprovalRule)(a))
 		if located, ok := errors.AsType[*text.Error](err); ok { // within data, which is not the user's text
-			return orrery.Invalidf("%s", located.Text)
+			return check.Invalidf("%s", located.Text)
 		}
 		return err
 	}
 	on, isSwitch := yaml.Bool(value.Text)
 	if !isSwitch || value.Text == "" {
-		return orrery.Invalidf("%s: expected true, or settings such as {role: write, second_person: true, within: 8h}",
+		return check.Invalidf("%s: expected true, or settings such as {role: write, second_person: true, within: 8h}",
 			excerpt(data))
 	}
 	a.Off = !on
@@ -56,16 +57,16 @@ func (a ApprovalRule) MarshalJSON() ([]byte, error) {
 	return json.Marshal(plainApprovalRule(a))
 }
 
-func (c *conversion) approval(a *ApprovalRule) (w orrery.Approval) {
+func (c *conversion) approval(a *ApprovalRule) (w job.Approval) {
 	if a == nil || a.Off {
 		return w
 	}
-	w = orrery.Approval{Required: true, SecondPerson: a.SecondPerson, Within: time.Duration(a.Within)}
+	w = job.Approval{Required: true, SecondPerson: a.SecondPerson, Within: time.Duration(a.Within)}
 	c.enum(&w.Role, a.Role)
 	return w
 }
 
-func fromApproval(w orrery.Approval) *ApprovalRule {
+func fromApproval(w job.Approval) *ApprovalRule {
 	if !w.Required {
 		return nil
 	}
@@ -104,7 +105,7 @@ func ApprovalOf(r *orrerypb.ExecutionRecord) *Approval {
 	}
 	return &Approval{
 		State:        cmp.Or(string(gate.ApprovalStateOf(r)), "withdrawn"),
-		Role:         orrery.ApproverRole(a.GetRule().GetRole()).String(),
+		Role:         job.ApproverRole(a.GetRule().GetRole()).String(),
 		SecondPerson: a.GetRule().GetSecondPerson(),
 		Barred:       gate.Barred(a),
 		AskedAt:      wire.Time(a.GetAskedNs()),

@@ -1,6 +1,6 @@
 package api
 
-import "github.com/orrery-scheduler/orrery"
+import "github.com/orrery-scheduler/orrery/internal/check"
 
 // Bulk is one action on many jobs, selected by name or by a filter.
 type Bulk struct {
@@ -19,10 +19,10 @@ type BulkDone struct {
 
 // BulkResult is the result for one job.
 type BulkResult struct {
-	Job       string      `json:"job"`
-	Done      bool        `json:"done"`
-	Unchanged bool        `json:"unchanged,omitempty" doc:"the job was already enabled or disabled, or the retry of another job also cures it"`
-	Execution string      `json:"execution,omitempty" doc:"execution that run or retry created"`
-	Error     string      `json:"error,omitempty" doc:"why the action failed"`
-	Code      orrery.Code `json:"code,omitempty" doc:"code of the error; unknown means that the action may have happened"`
+	Job       string     `json:"job"`
+	Done      bool       `json:"done"`
+	Unchanged bool       `json:"unchanged,omitempty" doc:"the job was already enabled or disabled, or the retry of another job also cures it"`
+	Execution string     `json:"execution,omitempty" doc:"execution that run or retry created"`
+	Error     string     `json:"error,omitempty" doc:"why the action failed"`
+	Code      check.Code `json:"code,omitempty" doc:"code of the error; unknown means that the action may have happened"`
 }

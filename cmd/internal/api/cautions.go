@@ -5,8 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
@@ -16,16 +15,16 @@ import (
 // MayNeedCaution reports whether [Job.Cautions] may return anything, or the job sets a history that may be lower
 // than its present one. It needs no stored job.
 func (j *Job) MayNeedCaution() bool {
-	w, _ := j.convert(orrery.ClusterConfig{})
+	w, _ := j.convert(job.ClusterConfig{})
 	hasUnzonedTime := j.StartsAt.Location() == unzoned || j.ExpiresAt.Location() == unzoned
 	mayLoseLegacy := !w.Legacy && w.LegacyChanges() != nil
-	mayGetOtherRules := len(jobs.RuleChanges(w, schedule.Rules6)) > 0
+	mayGetOtherRules := len(job.RuleChanges(w, schedule.Rules6)) > 0
 	return j.explicitZeros() != nil || j.History != 0 || hasUnzonedTime || mayLoseLegacy || mayGetOtherRules
 }
 
 // Cautions describes the changes that j would make to a stored job only because j is read differently than it
 // used to be, and how to avoid them. w is the result of [Job.ToDomain].
-func (j *Job) Cautions(stored, w orrery.Job, cfg orrery.ClusterConfig) (all []string) {
+func (j *Job) Cautions(stored, w job.Job, cfg job.ClusterConfig) (all []string) {
 	for _, zero := range j.explicitZeros() {
 		if zero.changes(stored.WithDefaults(cfg), w.WithDefaults(cfg)) {
 			all = append(all, fmt.Sprintf("%s: 0 %s; to get the default, omit the field", zero.field, zero.effect))
@@ -59,13 +58,13 @@ func (j *Job) Cautions(stored, w orrery.Job, cfg orrery.ClusterConfig) (all []st
 // ruleCautions returns warnings for an edit of a stored job that still has the rules (the semantics) of an earlier
 // release. w is the edited job. If the edit implicitly switches the job to the current rules, the warnings name the
 // keys whose meaning changes. If the job keeps its rules, they name the added keys, which get the earlier meaning.
-func ruleCautions(stored, w orrery.Job) (all []string) {
-	if !jobs.KeepsRules(stored) {
+func ruleCautions(stored, w job.Job) (all []string) {
+	if !job.KeepsRules(stored) {
 		return nil
 	}
-	had := jobs.RuleChanges(stored, stored.Rules)
-	for _, change := range jobs.RuleChanges(w, stored.Rules) {
-		isNew := !slices.ContainsFunc(had, func(c jobs.RuleChange) bool { return c.Now == change.Now })
+	had := job.RuleChanges(stored, stored.Rules)
+	for _, change := range job.RuleChanges(w, stored.Rules) {
+		isNew := !slices.ContainsFunc(had, func(c job.RuleChange) bool { return c.Now == change.Now })
 		switch {
 		case w.Rules == 0 && !isNew:
 			keep := fmt.Sprintf("rules: %d", stored.Rules)
@@ -85,36 +84,36 @@ func ruleCautions(stored, w orrery.Job) (all []string) {
 // zeroField is a field in which 0 used to select the default.
 type zeroField struct {
 	field, effect string
-	changes       func(before, after orrery.Job) bool // both with their defaults
+	changes       func(before, after job.Job) bool // both with their defaults
 }
 
 // explicitZeros returns the zeroFields that the job sets to 0.
 func (j *Job) explicitZeros() (all []zeroField) {
-	add := func(isZero bool, field, effect string, changes func(before, after orrery.Job) bool) {
+	add := func(isZero bool, field, effect string, changes func(before, after job.Job) bool) {
 		if isZero {
 			all = append(all, zeroField{field, effect, changes})
 		}
 	}
-	const noTime = DurationOrDefault(orrery.NoTime)
+	const noTime = DurationOrDefault(schedule.NoTime)
 	add(j.History.IsNone(), "history",
 		"deletes the job's history except its latest failure, and keeps none from now on",
-		func(before, after orrery.Job) bool { return before.History != after.History })
+		func(before, after job.Job) bool { return before.History != after.History })
 	add(j.KillGrace == noTime, "kill_grace", "kills the job without time to clean up",
-		func(before, after orrery.Job) bool { return before.KillGrace != after.KillGrace })
+		func(before, after job.Job) bool { return before.KillGrace != after.KillGrace })
 	add(j.MisfireWindow == noTime, "misfire_window", "stops catching up on missed due times",
-		func(before, after orrery.Job) bool { return before.MisfireWindow != after.MisfireWindow })
+		func(before, after job.Job) bool { return before.MisfireWindow != after.MisfireWindow })
 	add(j.MisfireMax.IsNone(), "misfire_max", "turns misfire all into skip, so missed due times no longer run",
-		func(before, after orrery.Job) bool {
-			return before.Misfire == orrery.MisfireAll && j.Misfire == before.Misfire.String()
+		func(before, after job.Job) bool {
+			return before.Misfire == schedule.MisfireAll && j.Misfire == before.Misfire.String()
 		})
 	add(j.QueueLimit.IsNone(), "queue_limit",
 		"turns overlap queue into skip, so executions are skipped instead of queued",
-		func(before, after orrery.Job) bool {
-			return before.Overlap == orrery.OverlapQueue && j.Overlap == before.Overlap.String()
+		func(before, after job.Job) bool {
+			return before.Overlap == job.OverlapQueue && j.Overlap == before.Overlap.String()
 		})
 	if j.Retry != nil && j.Retry.Backoff != nil {
 		const effect = "removes the delay between attempts"
-		hadDelay := func(before, _ orrery.Job) bool { return before.Retry.Backoff.Initial != orrery.NoTime }
+		hadDelay := func(before, _ job.Job) bool { return before.Retry.Backoff.Initial != schedule.NoTime }
 		add(j.Retry.Backoff.Initial == noTime, "retry.backoff.initial", effect, hadDelay)
 		add(j.Retry.Backoff.Max == noTime, "retry.backoff.max", effect, hadDelay)
 	}

@@ -6,9 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // Member is a member in Dkron's format, which is serf's, with our additions.
@@ -200,11 +201,11 @@ type SettingsPlan struct {
 
 // FormatExactSize returns a size such as 256MiB, without rounding it.
 func FormatExactSize(bytes int64) string {
-	return strings.Replace(orrery.FormatAmount(orrery.ResourceMemory, bytes), "B", "iB", 1)
+	return strings.Replace(placement.FormatAmount(placement.ResourceMemory, bytes), "B", "iB", 1)
 }
 
 // FromConfig converts the settings to their JSON form.
-func FromConfig(w orrery.ClusterConfig) ClusterConfig {
+func FromConfig(w job.ClusterConfig) ClusterConfig {
 	return ClusterConfig{
 		Zone:            w.Zone,
 		LostAfter:       Duration(w.LostAfter),
@@ -224,8 +225,8 @@ func FromConfig(w orrery.ClusterConfig) ClusterConfig {
 }
 
 // ToDomain is the inverse of FromConfig.
-func (c ClusterConfig) ToDomain() (orrery.ClusterConfig, error) {
-	w := orrery.ClusterConfig{
+func (c ClusterConfig) ToDomain() (job.ClusterConfig, error) {
+	w := job.ClusterConfig{
 		Zone:            c.Zone,
 		LostAfter:       time.Duration(c.LostAfter),
 		HeartbeatEvery:  time.Duration(c.HeartbeatEvery),
@@ -236,10 +237,10 @@ func (c ClusterConfig) ToDomain() (orrery.ClusterConfig, error) {
 		RequestsKept:    c.RequestsKept,
 		RequestsMaxAge:  time.Duration(c.RequestsMaxAge),
 		DkronPlacement:  c.DkronPlacement,
-		Notify:          orrery.ClusterNotify{Before: c.NotifyBefore},
+		Notify:          job.ClusterNotify{Before: c.NotifyBefore},
 	}
 	var err error
-	w.Notify.When, err = orrery.ParseNews(c.NotifyWhen)
+	w.Notify.When, err = job.ParseNews(c.NotifyWhen)
 	if err != nil {
 		return w, check.OfValue("notify_when", err)
 	}

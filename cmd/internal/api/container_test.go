@@ -6,11 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 func TestAListIsAContainersArguments(t *testing.T) {
-	set, _ := orrery.ExecutorOptions(orrery.ExecutorDocker)
+	set, _ := option.OfExecutor(option.ExecutorDocker)
 	for _, list := range [][]string{
 		{"set", "a"},
 		{"if=/dev/zero", "of=x"},
@@ -45,10 +46,10 @@ func TestArgumentsAreChecked(t *testing.T) {
 		if err := json.Unmarshal([]byte(`{"image": "x", `+options+`}`), &o); err != nil {
 			t.Fatal(err)
 		}
-		err := orrery.Job{
-			Executor:       orrery.ExecutorDocker,
+		err := job.Job{
+			Executor:       option.ExecutorDocker,
 			ExecutorConfig: o,
-			Params:         orrery.Params{"customer": {}, "token": {Secret: true}},
+			Params:         job.Params{"customer": {}, "token": {Secret: true}},
 		}.CheckOptions()
 		if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: got %v, want %q", options, err, want)
@@ -58,10 +59,10 @@ func TestArgumentsAreChecked(t *testing.T) {
 
 // Earlier releases read pull, and ignore args.
 func TestEarlierSupervisorsRefuseArguments(t *testing.T) {
-	set, _ := orrery.ExecutorOptions(orrery.ExecutorDocker)
+	set, _ := option.OfExecutor(option.ExecutorDocker)
 	o := set.Read(
-		orrery.Job{
-			Executor:       orrery.ExecutorDocker,
+		job.Job{
+			Executor:       option.ExecutorDocker,
 			ExecutorConfig: Options{"image": "x", "args": "a"},
 		}.AttemptOptions(),
 	)

@@ -9,28 +9,28 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
-// ToDomain converts the job to the domain type and validates it like [orrery.Job.Validate]. It ignores read-only
+// ToDomain converts the job to the domain type and validates it like [job.Job.Validate]. It ignores read-only
 // fields.
-func (j *Job) ToDomain(cfg orrery.ClusterConfig) (orrery.Job, error) {
+func (j *Job) ToDomain(cfg job.ClusterConfig) (job.Job, error) {
 	w, errs := j.convert(cfg)
 	if errs != nil {
-		return orrery.Job{}, errs[0]
+		return job.Job{}, errs[0]
 	}
 	return w, cmp.Or(w.CheckShown(), w.Validate(cfg), withClusterCompat(w, cfg).CheckOptions())
 }
 
 // ToDomainAsEdit is ToDomain for a job that replaces stored. It tolerates unchanged values that only earlier
-// releases accepted: see [orrery.Job.ValidateEdit].
-func (j *Job) ToDomainAsEdit(stored orrery.Job, cfg orrery.ClusterConfig) (orrery.Job, error) {
+// releases accepted: see [job.Job.ValidateEdit].
+func (j *Job) ToDomainAsEdit(stored job.Job, cfg job.ClusterConfig) (job.Job, error) {
 	w, errs := j.convert(cfg)
 	if errs != nil {
-		return orrery.Job{}, errs[0]
+		return job.Job{}, errs[0]
 	}
 	return w, cmp.Or(
 		w.CheckShown(),
@@ -39,12 +39,12 @@ func (j *Job) ToDomainAsEdit(stored orrery.Job, cfg orrery.ClusterConfig) (orrer
 	)
 }
 
-// ToDomainAsShown is ToDomain for an edit of shown, a job as [orrery.Job.ForReaders] returns it. It accepts redacted
+// ToDomainAsShown is ToDomain for an edit of shown, a job as [job.Job.ForReaders] returns it. It accepts redacted
 // values, and the errors that shown has too. The result must not be stored.
-func (j *Job) ToDomainAsShown(shown orrery.Job, cfg orrery.ClusterConfig) (orrery.Job, error) {
+func (j *Job) ToDomainAsShown(shown job.Job, cfg job.ClusterConfig) (job.Job, error) {
 	w, errs := j.convert(cfg)
 	if errs != nil {
-		return orrery.Job{}, errs[0]
+		return job.Job{}, errs[0]
 	}
 	had := shown.Problems(cfg)
 	for _, err := range w.Problems(cfg) {
@@ -56,13 +56,13 @@ func (j *Job) ToDomainAsShown(shown orrery.Job, cfg orrery.ClusterConfig) (orrer
 }
 
 // withClusterCompat returns the job with the cluster's compat as its default, which determines the valid options.
-func withClusterCompat(w orrery.Job, cfg orrery.ClusterConfig) orrery.Job {
+func withClusterCompat(w job.Job, cfg job.ClusterConfig) job.Job {
 	w.Compat = cmp.Or(w.Compat, cfg.Compat)
 	return w
 }
 
 // Problems returns all validation errors, where ToDomain returns only the first.
-func (j *Job) Problems(cfg orrery.ClusterConfig) []error {
+func (j *Job) Problems(cfg job.ClusterConfig) []error {
 	w, errs := j.convert(cfg)
 	if errs != nil { // these depend on policies that may have failed to convert
 		w.QueueLimit = 0
@@ -74,9 +74,9 @@ func (j *Job) Problems(cfg orrery.ClusterConfig) []error {
 }
 
 // convert converts the job without validating it. It returns an error for each value that cannot be converted.
-func (j *Job) convert(cfg orrery.ClusterConfig) (orrery.Job, []error) {
+func (j *Job) convert(cfg job.ClusterConfig) (job.Job, []error) {
 	c := conversion{}
-	w := orrery.Job{
+	w := job.Job{
 		Name:           j.Name,
 		DisplayName:    j.DisplayName,
 		Description:    j.Description,
@@ -130,7 +130,7 @@ func (j *Job) convert(cfg orrery.ClusterConfig) (orrery.Job, []error) {
 	c.enum(&w.Misfire, j.Misfire)
 	c.enum(&w.OnLost, j.OnLost)
 	if j.OnLost == "" {
-		w.OnLost = jobs.DefaultOnLost(&w)
+		w.OnLost = job.DefaultOnLost(&w)
 	}
 	c.enum(&w.Delivery, j.Delivery)
 	c.enum(&w.Join, j.Join)
@@ -147,9 +147,9 @@ func (j *Job) convert(cfg orrery.ClusterConfig) (orrery.Job, []error) {
 		))
 	}
 	if j.Command != "" &&
-		(j.Executor == "" || (j.Executor == orrery.ExecutorShell && j.ExecutorConfig["command"] == "")) {
+		(j.Executor == "" || (j.Executor == option.ExecutorShell && j.ExecutorConfig["command"] == "")) {
 		// As in many of Dkron's examples, though Dkron itself dropped the field.
-		w.Executor = orrery.ExecutorShell
+		w.Executor = option.ExecutorShell
 		w.ExecutorConfig = map[string]string{"shell": "true"}
 		maps.Copy(w.ExecutorConfig, j.ExecutorConfig)
 		w.ExecutorConfig["command"] = j.Command
@@ -158,7 +158,7 @@ func (j *Job) convert(cfg orrery.ClusterConfig) (orrery.Job, []error) {
 }
 
 // zoneOf returns the time zone of a job, or UTC if it is invalid, which the validation reports.
-func zoneOf(w orrery.Job, cfg orrery.ClusterConfig) *time.Location {
+func zoneOf(w job.Job, cfg job.ClusterConfig) *time.Location {
 	if zone, err := w.Location(cfg); err == nil {
 		return zone
 	}
@@ -167,18 +167,18 @@ func zoneOf(w orrery.Job, cfg orrery.ClusterConfig) *time.Location {
 
 // replaceZeroLimits replaces an explicit limit of 0, which the domain type cannot represent, with
 // the equivalent policy.
-func replaceZeroLimits(w orrery.Job) orrery.Job {
+func replaceZeroLimits(w job.Job) job.Job {
 	if w.QueueLimit == int(explicitZero) {
 		w.QueueLimit = 0
-		if w.Overlap == orrery.OverlapQueue {
-			w.Overlap = orrery.OverlapSkip
-			w.QueueKeep = orrery.QueueKeepFirst
+		if w.Overlap == job.OverlapQueue {
+			w.Overlap = job.OverlapSkip
+			w.QueueKeep = job.QueueKeepFirst
 		}
 	}
 	if w.MisfireMax == int(explicitZero) {
 		w.MisfireMax = 0
-		if w.Misfire == orrery.MisfireAll {
-			w.Misfire = orrery.MisfireSkip
+		if w.Misfire == schedule.MisfireAll {
+			w.Misfire = schedule.MisfireSkip
 		}
 	}
 	return w
@@ -195,14 +195,14 @@ const (
 
 // KeepEmptyConcurrency makes the job show concurrency as "", as it was sent. It has no effect unless
 // the overlap policy is allow.
-func KeepEmptyConcurrency(w *orrery.Job) {
-	if w.Overlap == orrery.OverlapAllow {
+func KeepEmptyConcurrency(w *job.Job) {
+	if w.Overlap == job.OverlapAllow {
 		w.Labels = withLabel(w.Labels, labelEmptyConcurrency, "")
 	}
 }
 
 // HasEmptyConcurrency reports whether KeepEmptyConcurrency was called for w.
-func HasEmptyConcurrency(w orrery.Job) bool {
+func HasEmptyConcurrency(w job.Job) bool {
 	_, ok := w.Labels[labelEmptyConcurrency]
 	return ok
 }
@@ -237,23 +237,23 @@ func (c *conversion) enum(to encoding.TextUnmarshaler, text string) {
 	}
 }
 
-func (c *conversion) dst(d *DST) (w orrery.DST) {
+func (c *conversion) dst(d *DST) (w schedule.DST) {
 	if d == nil {
 		return w
 	}
 	var err error
-	w.Gap, err = orrery.ParseGapRule(d.Gap)
+	w.Gap, err = schedule.ParseGapRule(d.Gap)
 	if err != nil {
 		c.fail(err)
 	}
-	w.Repeat, err = orrery.ParseRepeatRule(d.Repeat)
+	w.Repeat, err = schedule.ParseRepeatRule(d.Repeat)
 	if err != nil {
 		c.fail(err)
 	}
 	return w
 }
 
-func (c *conversion) days(d *Days) (w orrery.Days) {
+func (c *conversion) days(d *Days) (w schedule.Days) {
 	if d != nil {
 		w.Only = d.Only
 		w.Except = d.Except
@@ -262,15 +262,15 @@ func (c *conversion) days(d *Days) (w orrery.Days) {
 	return w
 }
 
-func (c *conversion) overlap(j *Job) (w orrery.Overlap) {
+func (c *conversion) overlap(j *Job) (w job.Overlap) {
 	c.enum(&w, j.Overlap)
-	was := orrery.OverlapAllow
+	was := job.OverlapAllow
 	switch j.Concurrency {
 	case "":
 		return w
 	case "allow":
 	case "forbid":
-		was = orrery.OverlapSkip
+		was = job.OverlapSkip
 	default:
 		c.fail(check.Valuef("concurrency", "%q: expected allow or forbid", j.Concurrency))
 	}
@@ -281,7 +281,7 @@ func (c *conversion) overlap(j *Job) (w orrery.Overlap) {
 	return was
 }
 
-func (c *conversion) retry(j *Job) (w orrery.Retry) {
+func (c *conversion) retry(j *Job) (w job.Retry) {
 	w.Max = j.Retries
 	r := j.Retry
 	if r == nil {
@@ -296,15 +296,15 @@ func (c *conversion) retry(j *Job) (w orrery.Retry) {
 	c.enum(&w.On, r.On)
 	c.enum(&w.Node, r.Node)
 	if b := r.Backoff; b != nil {
-		w.Backoff = orrery.Backoff{
+		w.Backoff = job.Backoff{
 			Initial: time.Duration(b.Initial),
 			Max:     time.Duration(b.Max),
 			Factor:  c.thousandths("factor", b.Factor),
 		}
-		if w.Backoff.Max == orrery.NoTime {
-			w.Backoff.Initial = orrery.NoTime
+		if w.Backoff.Max == schedule.NoTime {
+			w.Backoff.Initial = schedule.NoTime
 		}
-		if w.Backoff.Initial == orrery.NoTime {
+		if w.Backoff.Initial == schedule.NoTime {
 			w.Backoff.Factor = 1000 // a zero delay cannot grow
 		}
 		if b.Jitter != nil {
@@ -327,28 +327,28 @@ func (c *conversion) thousandths(field string, f float64) int {
 	return int(n)
 }
 
-func (c *conversion) edges(needs []Need) (w []orrery.Need) {
+func (c *conversion) edges(needs []Need) (w []job.Need) {
 	for _, need := range needs {
-		n := orrery.Need{Job: need.Job}
+		n := job.Need{Job: need.Job}
 		c.enum(&n.On, need.On)
 		w = append(w, n)
 	}
 	return w
 }
 
-func (c *conversion) needs(j *Job) []orrery.Need {
+func (c *conversion) needs(j *Job) []job.Need {
 	w := c.edges(j.Needs)
 	if j.ParentJob == "" {
 		return w
 	}
-	parent := orrery.Need{Job: j.ParentJob}
+	parent := job.Need{Job: j.ParentJob}
 	if len(w) > 0 && (len(w) > 1 || w[0] != parent) {
 		c.fail(check.Valuef("parent_job", "%q and needs disagree: set only one of them", j.ParentJob))
 	}
-	return []orrery.Need{parent}
+	return []job.Need{parent}
 }
 
-func (c *conversion) notify(n *Notify) (w orrery.Notify) {
+func (c *conversion) notify(n *Notify) (w job.Notify) {
 	if n == nil {
 		return w
 	}
@@ -365,36 +365,36 @@ func (c *conversion) notify(n *Notify) (w orrery.Notify) {
 // rulesOfLegacy is the number of the rules before release 1.0.0. They differ from those of 1.0.0 only in options.
 const rulesOfLegacy = 5
 
-func (c *conversion) rules(w *orrery.Job, rules int) {
+func (c *conversion) rules(w *job.Job, rules int) {
 	switch {
 	case rules == 0:
 	case rules < rulesOfLegacy || rules > int(schedule.CurrentRules):
-		c.fail(check.Valuef("rules", "%d: %s", rules, jobs.ExpectedRules))
+		c.fail(check.Valuef("rules", "%d: %s", rules, job.ExpectedRules))
 	case rules == rulesOfLegacy:
 		w.Rules = schedule.Rules6
 		w.Legacy = true
 	default:
-		w.Rules = orrery.Rules(rules)
+		w.Rules = schedule.Rules(rules)
 	}
 }
 
-func (c *conversion) notifyKinds(field string, names Words) orrery.News {
-	news, err := orrery.ParseNews(names)
+func (c *conversion) notifyKinds(field string, names Words) job.News {
+	news, err := job.ParseNews(names)
 	if err != nil {
 		c.fail(check.OfValue(field, err))
 	}
 	return news
 }
 
-func (h *Webhook) toDomain() orrery.Webhook {
+func (h *Webhook) toDomain() job.Webhook {
 	if h == nil {
-		return orrery.Webhook{}
+		return job.Webhook{}
 	}
-	return orrery.Webhook{URL: h.URL, Headers: h.Headers, Payload: h.Payload}
+	return job.Webhook{URL: h.URL, Headers: h.Headers, Payload: h.Payload}
 }
 
 // FromDomain is the inverse of [Job.ToDomain]. Read-only fields are zero.
-func FromDomain(w orrery.Job) Job {
+func FromDomain(w job.Job) Job {
 	j := Job{
 		ID:             w.Name,
 		Name:           w.Name,
@@ -448,10 +448,10 @@ func FromDomain(w orrery.Job) Job {
 		Approval:       fromApproval(w.Approval),
 		FormerRules:    fromFormerRules(w.Former),
 	}
-	if w.OnLost != jobs.DefaultOnLost(&w) {
+	if w.OnLost != job.DefaultOnLost(&w) {
 		j.OnLost = w.OnLost.String()
 	}
-	if jobs.KeepsRules(w) {
+	if job.KeepsRules(w) {
 		j.Rules = int(w.Rules)
 	}
 	j.takeScope()
@@ -464,17 +464,17 @@ func FromDomain(w orrery.Job) Job {
 		j.Processors[name] = config
 	}
 	switch w.Overlap {
-	case orrery.OverlapAllow:
+	case job.OverlapAllow:
 		j.Concurrency = "allow"
 		if _, empty := j.takeLabel(labelEmptyConcurrency); empty {
 			j.Concurrency = ""
 		}
-	case orrery.OverlapSkip:
+	case job.OverlapSkip:
 		j.Concurrency = "forbid"
 	default:
 		j.Overlap = w.Overlap.String()
 	}
-	if len(w.Needs) == 1 && w.Needs[0].On == orrery.NeedSuccess && w.Schedule == "" {
+	if len(w.Needs) == 1 && w.Needs[0].On == job.NeedSuccess && w.Schedule == "" {
 		j.ParentJob = w.Needs[0].Job
 		if idle, ok := j.takeLabel(labelIdleSchedule); ok {
 			j.Schedule = idle
@@ -485,14 +485,14 @@ func FromDomain(w orrery.Job) Job {
 	return j
 }
 
-func fromEdges(w []orrery.Need) (needs []Need) {
+func fromEdges(w []job.Need) (needs []Need) {
 	for _, need := range w {
 		needs = append(needs, Need{Job: need.Job, On: need.On.String()})
 	}
 	return needs
 }
 
-func fromDays(w orrery.Days) *Days {
+func fromDays(w schedule.Days) *Days {
 	if w.IsZero() {
 		return nil
 	}
@@ -510,22 +510,22 @@ func enumName[W interface {
 	return w.String()
 }
 
-func fromDST(w orrery.DST) *DST {
-	if w == (orrery.DST{}) {
+func fromDST(w schedule.DST) *DST {
+	if w == (schedule.DST{}) {
 		return nil
 	}
 	return &DST{Gap: enumName(w.Gap), Repeat: enumName(w.Repeat)}
 }
 
-func fromRetry(w orrery.Retry) *Retry {
+func fromRetry(w job.Retry) *Retry {
 	r := Retry{On: enumName(w.On), Node: enumName(w.Node)}
-	if b := w.Backoff; b != (orrery.Backoff{}) {
+	if b := w.Backoff; b != (job.Backoff{}) {
 		r.Backoff = &Backoff{
 			Initial: DurationOrDefault(b.Initial),
 			Max:     DurationOrDefault(b.Max),
 			Factor:  float64(b.Factor) / 1000,
 		}
-		if b.Initial == orrery.NoTime {
+		if b.Initial == schedule.NoTime {
 			r.Backoff.Factor = 0 // irrelevant without a delay
 		}
 		if b.Jitter != 0 {
@@ -539,7 +539,7 @@ func fromRetry(w orrery.Retry) *Retry {
 	return &r
 }
 
-func fromNotify(w orrery.Notify) *Notify {
+func fromNotify(w job.Notify) *Notify {
 	n := &Notify{
 		On:        enumName(w.On),
 		When:      w.When.Names(),
@@ -558,7 +558,7 @@ func fromNotify(w orrery.Notify) *Notify {
 	return n
 }
 
-func fromWebhook(w orrery.Webhook) *Webhook {
+func fromWebhook(w job.Webhook) *Webhook {
 	if w.URL == "" {
 		return nil
 	}
@@ -566,7 +566,7 @@ func fromWebhook(w orrery.Webhook) *Webhook {
 }
 
 // Warnings returns the warnings of w, the result of [Job.ToDomain], and reports fields of j that have no effect.
-func (j *Job) Warnings(w orrery.Job, cfg orrery.ClusterConfig, now time.Time) (all []string) {
+func (j *Job) Warnings(w job.Job, cfg job.ClusterConfig, now time.Time) (all []string) {
 	if j.ParentJob != "" && j.Schedule != "" {
 		all = append(all, fmt.Sprintf("schedule: ignored because parent_job is set; to run both on the schedule and after that job, replace parent_job with needs: [{job: %s}]", j.ParentJob))
 	}

@@ -12,10 +12,13 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 var (
@@ -43,8 +46,8 @@ func enum[W ~uint8](t *rapid.T, most W, what string) W {
 }
 
 // anyJob draws a job that is valid or nearly so.
-func anyJob(t *rapid.T) orrery.Job {
-	j := orrery.Job{
+func anyJob(t *rapid.T) job.Job {
+	j := job.Job{
 		Name:        names.Draw(t, "name"),
 		DisplayName: texts.Draw(t, "display name"),
 		Description: texts.Draw(t, "description"),
@@ -53,7 +56,7 @@ func anyJob(t *rapid.T) orrery.Job {
 		Schedule: rapid.SampledFrom([]string{"", "@manually", "@every 90s", "0 30 2 * * *", "~ ~ * * *"}).
 			Draw(t, "schedule"),
 		Timezone:       rapid.SampledFrom([]string{"", "UTC", "Europe/Berlin"}).Draw(t, "zone"),
-		DST:            orrery.DST{Gap: enum(t, orrery.GapSkip, "gap"), Repeat: enum(t, orrery.RepeatBoth, "repeat")},
+		DST:            schedule.DST{Gap: enum(t, schedule.GapSkip, "gap"), Repeat: enum(t, schedule.RepeatBoth, "repeat")},
 		StartsAt:       instants.Draw(t, "starts"),
 		ExpiresAt:      instants.Draw(t, "expires"),
 		Disabled:       rapid.Bool().Draw(t, "disabled"),
@@ -61,66 +64,66 @@ func anyJob(t *rapid.T) orrery.Job {
 		Tags:           pairs.Draw(t, "tags"),
 		Metadata:       pairs.Draw(t, "metadata"),
 		Labels:         pairs.Draw(t, "labels"),
-		Targets:        enum(t, orrery.TargetsAll, "targets"),
-		Overlap:        enum(t, orrery.OverlapReplace, "overlap"),
-		Misfire:        enum(t, orrery.MisfireAll, "misfire"),
+		Targets:        enum(t, placement.TargetsAll, "targets"),
+		Overlap:        enum(t, job.OverlapReplace, "overlap"),
+		Misfire:        enum(t, schedule.MisfireAll, "misfire"),
 		MisfireWindow:  spans.Draw(t, "window"),
 		MisfireMax:     rapid.IntRange(0, 99).Draw(t, "most"),
 		Timeout:        spans.Draw(t, "timeout"),
 		StartDeadline:  spans.Draw(t, "start deadline"),
 		Deadline:       spans.Draw(t, "deadline"),
-		OnLost:         enum(t, orrery.OnLostWait, "on lost"),
-		Delivery:       enum(t, orrery.DeliveryAtLeastOnce, "delivery"),
-		Join:           enum(t, orrery.JoinAny, "join"),
+		OnLost:         enum(t, job.OnLostWait, "on lost"),
+		Delivery:       enum(t, job.DeliveryAtLeastOnce, "delivery"),
+		Join:           enum(t, job.JoinAny, "join"),
 		Executor:       "a plugin",
 		ExecutorConfig: pairs.Draw(t, "config"),
 		History:        rapid.IntRange(0, 99).Draw(t, "history"),
 	}
 	switch j.Overlap {
-	case orrery.OverlapAllow:
+	case job.OverlapAllow:
 		j.MaxParallel = rapid.IntRange(0, 9).Draw(t, "parallel")
-	case orrery.OverlapQueue:
-		j.QueueLimit, j.QueueKeep = rapid.IntRange(0, 9).Draw(t, "limit"), enum(t, orrery.QueueKeepLatest, "keep")
+	case job.OverlapQueue:
+		j.QueueLimit, j.QueueKeep = rapid.IntRange(0, 9).Draw(t, "limit"), enum(t, job.QueueKeepLatest, "keep")
 	}
-	j.Retry = orrery.Retry{
+	j.Retry = job.Retry{
 		Max:  rapid.IntRange(0, 9).Draw(t, "retries"),
-		On:   enum(t, orrery.RetryOnLost, "on"),
-		Node: enum(t, orrery.RetryDifferent, "node"),
+		On:   enum(t, job.RetryOnLost, "on"),
+		Node: enum(t, job.RetryDifferent, "node"),
 	}
-	j.Retry.Backoff = orrery.Backoff{
+	j.Retry.Backoff = job.Backoff{
 		Initial: spans.Draw(t, "initial"), Max: spans.Draw(t, "max"),
 		Factor: rapid.SampledFrom([]int{0, 1000, 1001, 1234, 2500, 9999}).Draw(t, "factor"),
 		Jitter: rapid.SampledFrom([]int{-1, 0, 1, 100, 333, 1000}).Draw(t, "jitter"),
 	}
-	if b := &j.Retry.Backoff; b.Max == orrery.NoTime {
-		b.Initial = orrery.NoTime // nothing is shorter
+	if b := &j.Retry.Backoff; b.Max == schedule.NoTime {
+		b.Initial = schedule.NoTime // nothing is shorter
 	}
-	if b := &j.Retry.Backoff; b.Initial == orrery.NoTime {
+	if b := &j.Retry.Backoff; b.Initial == schedule.NoTime {
 		b.Factor = 1000 // nor does it grow
 	}
-	needed := rapid.MapOfN(names, rapid.Uint8Range(0, uint8(orrery.NeedAlways)), 0, 2).Draw(t, "needs")
-	for _, job := range slices.Sorted(maps.Keys(needed)) {
-		j.Needs = append(j.Needs, orrery.Need{Job: job, On: orrery.NeedOn(needed[job])})
+	needed := rapid.MapOfN(names, rapid.Uint8Range(0, uint8(job.NeedAlways)), 0, 2).Draw(t, "needs")
+	for _, name := range slices.Sorted(maps.Keys(needed)) {
+		j.Needs = append(j.Needs, job.Need{Job: name, On: job.NeedOn(needed[name])})
 	}
-	hook := rapid.Custom(func(t *rapid.T) orrery.Webhook {
+	hook := rapid.Custom(func(t *rapid.T) job.Webhook {
 		if rapid.Bool().Draw(t, "none") {
-			return orrery.Webhook{}
+			return job.Webhook{}
 		}
-		return orrery.Webhook{
+		return job.Webhook{
 			URL:     "https://example.org/hook",
 			Headers: pairs.Draw(t, "headers"),
 			Payload: texts.Draw(t, "payload"),
 		}
 	})
-	j.Notify = orrery.Notify{
-		On: enum(t, orrery.NotifyNever, "notify"), SlowAfter: spans.Draw(t, "slow after"),
+	j.Notify = job.Notify{
+		On: enum(t, job.NotifyNever, "notify"), SlowAfter: spans.Draw(t, "slow after"),
 		Before: hook.Draw(t, "before"), After: hook.Draw(t, "after"),
 		Output:             rapid.Bool().Draw(t, "output"),
 		AlertAfterFailures: rapid.IntRange(0, 1000).Draw(t, "alert after failures"),
 		AlertAfter:         time.Duration(rapid.IntRange(0, 720).Draw(t, "alert after")) * time.Hour,
 	}
-	if j.Notify.On == orrery.NotifyDefault {
-		j.Notify.When = enum(t, orrery.NewsSlow|orrery.NewsMissed|orrery.NewsRecovery|orrery.NewsFailure, "when")
+	if j.Notify.On == job.NotifyDefault {
+		j.Notify.When = enum(t, job.NewsSlow|job.NewsMissed|job.NewsRecovery|job.NewsFailure, "when")
 	}
 	if rapid.Bool().Draw(t, "processors") {
 		j.Processors = map[string]map[string]string{"a plugin": pairs.Draw(t, "its options")}
@@ -136,7 +139,7 @@ var sameJob = cmp.Options{cmpopts.EquateEmpty()}
 func TestJobRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := anyJob(t)
-		invalid := want.Validate(orrery.ClusterConfig{})
+		invalid := want.Validate(job.ClusterConfig{})
 		written, err := json.Marshal(api.FromDomain(want))
 		if err != nil {
 			t.Fatal(err)
@@ -155,7 +158,7 @@ func TestJobRoundTrip(t *testing.T) {
 			t.Fatalf("decode YAML: %v, %d jobs of:\n%s", err, len(fromYAML), asYAML)
 		}
 		for kind, read := range map[string]api.Job{"JSON": j, "YAML": fromYAML[0].Job} {
-			got, err := read.ToDomain(orrery.ClusterConfig{})
+			got, err := read.ToDomain(job.ClusterConfig{})
 			if (err == nil) != (invalid == nil) {
 				t.Fatalf("%s: %v; the words: %v", kind, err, invalid)
 			}
@@ -235,11 +238,11 @@ func TestPairsMustAgree(t *testing.T) {
 			); err != nil {
 				t.Fatal(err)
 			}
-			_, err := j.ToDomain(orrery.ClusterConfig{})
+			_, err := j.ToDomain(job.ClusterConfig{})
 			switch {
 			case test.err == "" && err != nil:
 				t.Fatal(err)
-			case test.err != "" && (err == nil || err.Error() != test.err || orrery.CodeOf(err) != orrery.Invalid):
+			case test.err != "" && (err == nil || err.Error() != test.err || check.CodeOf(err) != check.Invalid):
 				t.Fatalf("got %v\nwant %s", err, test.err)
 			}
 		})
@@ -248,25 +251,25 @@ func TestPairsMustAgree(t *testing.T) {
 
 // A client can read a job, change one of Dkron's fields and write it back without a contradiction.
 func TestDkronFieldsCanBeEdited(t *testing.T) {
-	job := orrery.Job{
+	def := job.Job{
 		Name:           "x",
 		Executor:       "shell",
 		ExecutorConfig: command,
-		Overlap:        orrery.OverlapSkip,
-		Retry:          orrery.Retry{Max: 2, Node: orrery.RetrySame},
-		Needs:          []orrery.Need{{Job: "a"}},
+		Overlap:        job.OverlapSkip,
+		Retry:          job.Retry{Max: 2, Node: job.RetrySame},
+		Needs:          []job.Need{{Job: "a"}},
 	}
-	j := api.FromDomain(job)
+	j := api.FromDomain(def)
 	j.Concurrency = "allow"
 	j.Retries = 5
 	j.ParentJob = "b"
-	got, err := j.ToDomain(orrery.ClusterConfig{})
-	want := orrery.Job{
+	got, err := j.ToDomain(job.ClusterConfig{})
+	want := job.Job{
 		Name:           "x",
 		Executor:       "shell",
 		ExecutorConfig: command,
-		Retry:          orrery.Retry{Max: 5, Node: orrery.RetrySame},
-		Needs:          []orrery.Need{{Job: "b"}},
+		Retry:          job.Retry{Max: 5, Node: job.RetrySame},
+		Needs:          []job.Need{{Job: "b"}},
 	}
 	if diff := cmp.Diff(want, got, sameJob); err != nil || diff != "" {
 		t.Fatalf("%v\n%s", err, diff)
@@ -275,17 +278,17 @@ func TestDkronFieldsCanBeEdited(t *testing.T) {
 
 // Clients that compare what they sent with what they read see no difference.
 func TestEmptyConcurrencyStaysEmpty(t *testing.T) {
-	for _, overlap := range []orrery.Overlap{orrery.OverlapAllow, orrery.OverlapQueue} {
-		sent := orrery.Job{Name: "x", Overlap: overlap, Labels: map[string]string{"team": "a"}}
+	for _, overlap := range []job.Overlap{job.OverlapAllow, job.OverlapQueue} {
+		sent := job.Job{Name: "x", Overlap: overlap, Labels: map[string]string{"team": "a"}}
 		kept := sent
 		api.KeepEmptyConcurrency(&kept)
 		j := api.FromDomain(kept)
 		if j.Concurrency != "" || !maps.Equal(j.Labels, sent.Labels) ||
-			api.HasEmptyConcurrency(kept) != (overlap == orrery.OverlapAllow) || api.HasEmptyConcurrency(sent) {
+			api.HasEmptyConcurrency(kept) != (overlap == job.OverlapAllow) || api.HasEmptyConcurrency(sent) {
 			t.Errorf("overlap %v: concurrency %q, labels %v", overlap, j.Concurrency, j.Labels)
 		}
 	}
-	if j := api.FromDomain(orrery.Job{}); j.Concurrency != "allow" {
+	if j := api.FromDomain(job.Job{}); j.Concurrency != "allow" {
 		t.Errorf("concurrency is %q by default", j.Concurrency)
 	}
 }
@@ -300,7 +303,7 @@ func TestScheduleOfAChildIsIgnored(t *testing.T) {
 		ExecutorConfig: command,
 		Labels:         map[string]string{"team": "a"},
 	}
-	got, err := j.ToDomain(orrery.ClusterConfig{})
+	got, err := j.ToDomain(job.ClusterConfig{})
 	if err != nil || got.Schedule != "" || len(got.Needs) != 1 {
 		t.Fatalf("%v, %v", got, err)
 	}
@@ -358,7 +361,7 @@ func TestDecodeErrorsHavePositions(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var j api.Job
 			_, err := definition.Decode([]byte(test.body), &j)
-			if err == nil || err.Error() != test.err || orrery.CodeOf(err) != orrery.Invalid {
+			if err == nil || err.Error() != test.err || check.CodeOf(err) != check.Invalid {
 				t.Fatalf("got  %v\nwant %s", err, test.err)
 			}
 		})
@@ -378,7 +381,7 @@ func TestUnknownFieldsAreNamed(t *testing.T) {
 
 func TestSettingsRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		want := orrery.ClusterConfig{
+		want := job.ClusterConfig{
 			Zone:            texts.Draw(t, "zone"),
 			LostAfter:       spans.Draw(t, "lost"),
 			HeartbeatEvery:  spans.Draw(t, "heartbeat"),
@@ -389,10 +392,10 @@ func TestSettingsRoundTrip(t *testing.T) {
 			RequestsKept:    rapid.Int().Draw(t, "kept"),
 			RequestsMaxAge:  spans.Draw(t, "requests"),
 			DkronPlacement:  rapid.Bool().Draw(t, "placement"),
-			Notify: orrery.ClusterNotify{
+			Notify: job.ClusterNotify{
 				Before: rapid.Bool().Draw(t, "before"),
-				After:  enum(t, orrery.NotifyEndsAll, "after"),
-				When:   enum(t, orrery.NewsSlow, "when"),
+				After:  enum(t, job.NotifyEndsAll, "after"),
+				When:   enum(t, job.NewsSlow, "when"),
 			},
 		}
 		written, err := json.Marshal(api.FromConfig(want))
@@ -435,7 +438,7 @@ func TestCommandShorthand(t *testing.T) {
 	} {
 		j.Name = "x"
 		j.Schedule = "@daily"
-		got, err := j.ToDomain(orrery.ClusterConfig{})
+		got, err := j.ToDomain(job.ClusterConfig{})
 		if err != nil || got.Executor != "shell" || got.ExecutorConfig["command"] != "echo 'a b'" ||
 			got.ExecutorConfig["shell"] != "true" || got.ExecutorConfig["cwd"] != j.ExecutorConfig["cwd"] {
 			t.Errorf("%s: %v, %v", name, got, err)
@@ -473,19 +476,19 @@ func TestAppendJSONIsMarshal(t *testing.T) {
 
 // Writing a redacted job back would lose its secrets.
 func TestARedactedJobIsNotWrittenBack(t *testing.T) {
-	whole := orrery.Job{
+	whole := job.Job{
 		Name:           "x",
 		Schedule:       "@daily",
 		Executor:       "shell",
 		ExecutorConfig: map[string]string{"command": "run --password=hunter2"},
 	}
-	for job, refused := range map[*orrery.Job]bool{&whole: false, new(whole.Redacted()): true} {
-		j := api.FromDomain(*job)
-		_, err := j.ToDomain(orrery.ClusterConfig{})
-		problems := j.Problems(orrery.ClusterConfig{})
+	for def, refused := range map[*job.Job]bool{&whole: false, new(whole.Redacted()): true} {
+		j := api.FromDomain(*def)
+		_, err := j.ToDomain(job.ClusterConfig{})
+		problems := j.Problems(job.ClusterConfig{})
 		if (err != nil) != refused || (len(problems) > 0) != refused ||
 			(refused && !strings.Contains(err.Error(), "instead of a secret")) {
-			t.Errorf("%v: %v, %v", job.ExecutorConfig, err, problems)
+			t.Errorf("%v: %v, %v", def.ExecutorConfig, err, problems)
 		}
 	}
 }
@@ -501,7 +504,7 @@ func TestInvalidPolicyIsTheOnlyError(t *testing.T) {
 		QueueLimit:     3,
 		QueueKeep:      "latest",
 	}
-	problems := j.Problems(orrery.ClusterConfig{})
+	problems := j.Problems(job.ClusterConfig{})
 	if len(problems) != 1 || !strings.HasPrefix(problems[0].Error(), `overlap "queu": `) {
 		t.Errorf("%v", problems)
 	}
@@ -515,11 +518,11 @@ func TestValuesAsOtherToolsWriteThem(t *testing.T) {
 		Params:         map[string]api.Param{"dry": {Type: "boolean", Default: new(api.Scalar("True"))}},
 	}
 	j.Uses = map[string]api.Amount{"cpu": "2", "memory": "500m"}
-	if problems := j.Problems(orrery.ClusterConfig{}); len(problems) != 0 {
+	if problems := j.Problems(job.ClusterConfig{}); len(problems) != 0 {
 		t.Errorf("%v", problems)
 	}
 	j.Uses["cpu"] = "500m"
-	problems := j.Problems(orrery.ClusterConfig{})
+	problems := j.Problems(job.ClusterConfig{})
 	if len(problems) != 1 || !strings.HasPrefix(problems[0].Error(), `uses.cpu "500m": expected a whole number`) {
 		t.Errorf("%v", problems)
 	}

@@ -1,6 +1,9 @@
 package api
 
-import "github.com/orrery-scheduler/orrery"
+import (
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+)
 
 // Defaults are the values in force where a request or a job gives none. Forms start from them.
 type Defaults struct {
@@ -15,18 +18,18 @@ type Defaults struct {
 // NotifiedEvents returns the names of the events of a job that alerting receivers get, or would get if there were any.
 // j must have its defaults, and c is what applies in its scope. It asks the rule that sends them, so the two cannot
 // differ.
-func NotifiedEvents(j orrery.Job, c orrery.ClusterNotify) []string {
-	c.After = orrery.NotifyEndsAll
-	var all orrery.News
-	for event := orrery.NewsFailure; event&orrery.NewsAll != 0; event <<= 1 {
-		o := orrery.Occasion{News: event}
+func NotifiedEvents(j job.Job, c job.ClusterNotify) []string {
+	c.After = job.NotifyEndsAll
+	var all job.News
+	for event := job.NewsFailure; event&job.NewsAll != 0; event <<= 1 {
+		o := job.Occasion{News: event}
 		switch event {
-		case orrery.NewsFailure:
-			o.Ended = orrery.OutcomeFailed
-		case orrery.NewsRecovery:
-			o = orrery.Occasion{Recovers: orrery.NewsAll, Ended: orrery.OutcomeSucceeded}
+		case job.NewsFailure:
+			o.Ended = execution.OutcomeFailed
+		case job.NewsRecovery:
+			o = job.Occasion{Recovers: job.NewsAll, Ended: execution.OutcomeSucceeded}
 		}
-		if _, members := j.Receivers(c, o); members == orrery.AudienceAll {
+		if _, members := j.Receivers(c, o); members == job.AudienceAll {
 			all |= event
 		}
 	}

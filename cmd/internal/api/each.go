@@ -10,12 +10,13 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // Each gives a job items. It is written as a number of shards, or as the name of a parameter with a list, a source
-// or such a number. Its fields are those of [orrery.Each].
+// or such a number. Its fields are those of [job.Each].
 type Each struct {
 	Name   string
 	List   []string
@@ -29,21 +30,21 @@ func (e *Each) UnmarshalJSON(data []byte) error {
 	*e = Each{}
 	switch value := decodeAny(data).(type) {
 	case []any:
-		return orrery.Invalidf("the list needs the name of the parameter that gets each item: write {NAME: %s}",
+		return check.Invalidf("the list needs the name of the parameter that gets each item: write {NAME: %s}",
 			excerpt(data))
 	case map[string]any:
 		maps.DeleteFunc(value, isAnchor)
 		names := slices.Sorted(maps.Keys(value))
 		if i := slices.IndexFunc(names, isKeyOfJob); i >= 0 && len(names) > 1 {
-			return orrery.Invalidf("%s does not belong inside each: write %s at the same level as each", names[i],
+			return check.Invalidf("%s does not belong inside each: write %s at the same level as each", names[i],
 				keysOfJob[names[i]])
 		} else if len(names) > 1 {
-			return orrery.Invalidf(
+			return check.Invalidf(
 				"%d names, such as %s and %s: expected one; to give each item several values, use a list of objects",
 				len(names), names[0], names[1],
 			)
 		} else if len(names) == 0 || names[0] == "" {
-			return orrery.Invalidf("%s: %s", excerpt(data), expectedEach)
+			return check.Invalidf("%s: %s", excerpt(data), expectedEach)
 		}
 		e.Name = names[0]
 		return e.setItems(value[e.Name])
@@ -63,7 +64,7 @@ func (e *Each) setItems(value any) error {
 	case []any:
 		for i, item := range value {
 			if item == nil {
-				return orrery.Invalidf("item %d of %s is null or empty: remove it, or put it in quotes", i, e.Name)
+				return check.Invalidf("item %d of %s is null or empty: remove it, or put it in quotes", i, e.Name)
 			}
 			e.List = append(e.List, itemText(item))
 		}
@@ -79,7 +80,7 @@ func (e *Each) setItems(value any) error {
 			return notAList(e.Name, itemText(value["from"])+".."+itemText(value["to"]))
 		}
 		if e.From == "" {
-			return orrery.Invalidf("%s: expected {from: PATH} with a parameter, or a result such as customers.ids",
+			return check.Invalidf("%s: expected {from: PATH} with a parameter, or a result such as customers.ids",
 				excerpt([]byte(itemText(value))))
 		}
 		return nil
@@ -95,9 +96,9 @@ func (e *Each) setShards(value any) error {
 	n, isNumber := yaml.Int(itemText(value))
 	switch {
 	case !isNumber:
-		return orrery.Invalidf("%s: %s", excerpt([]byte(itemText(value))), expectedEach)
-	case n < 1 || n > orrery.MaxItems:
-		return orrery.Invalidf("%d: expected 1 to %d shards", n, orrery.MaxItems)
+		return check.Invalidf("%s: %s", excerpt([]byte(itemText(value))), expectedEach)
+	case n < 1 || n > job.MaxItems:
+		return check.Invalidf("%d: expected 1 to %d shards", n, job.MaxItems)
 	}
 	e.Shards = int(n)
 	return nil
@@ -154,20 +155,20 @@ func (Each) Schema(huma.Registry) *huma.Schema {
 }
 
 // fanOut converts each, parallel and stop_after, and gives the items their parameters.
-func (c *conversion) fanOut(w *orrery.Job, j *Job) {
+func (c *conversion) fanOut(w *job.Job, j *Job) {
 	if e := j.Each; e != nil {
-		w.Each = orrery.Each{Name: e.Name, List: e.List, From: e.From, Shards: e.Shards}
+		w.Each = job.Each{Name: e.Name, List: e.List, From: e.From, Shards: e.Shards}
 		*w = w.WithParams(w.Params)
 	}
 	c.parallel(w, j)
 	c.stopAfter(w, j)
 }
 
-func (j *Job) setFanOut(w orrery.Job) {
+func (j *Job) setFanOut(w job.Job) {
 	if e := w.Each; !e.IsZero() {
 		j.Each = &Each{Name: e.Name, List: e.List, From: e.From, Shards: e.Shards}
 	}
-	if w.Parallel != (orrery.Parallel{}) {
+	if w.Parallel != (job.Parallel{}) {
 		j.Parallel = Steps{Amount(w.Parallel.String())}
 	}
 	for _, step := range w.Canary {
@@ -179,7 +180,7 @@ func (j *Job) setFanOut(w orrery.Job) {
 
 // RunParams returns the parameters that a caller can give: those that do not take their value from an item.
 func (j *Job) RunParams() Params {
-	w, _ := j.convert(orrery.ClusterConfig{})
+	w, _ := j.convert(job.ClusterConfig{})
 	params := maps.Clone(j.Params)
 	maps.DeleteFunc(params, func(name string, _ Param) bool { _, ofItem := w.Each.Params[name]; return ofItem })
 	return params

@@ -7,7 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // People write lists as their shell or their former scheduler does. This file says what to write instead.
@@ -31,15 +32,15 @@ func notAList(name, text string) error {
 	words := strings.FieldsFunc(shown, func(r rune) bool { return strings.ContainsRune(",; \t\n[]", r) })
 	switch {
 	case name == "from":
-		return orrery.Invalidf(
+		return check.Invalidf(
 			"the list needs the name of the parameter that gets each item: write {NAME: {from: %s}}", shown)
 	case strings.ContainsAny(text, "*$`{("):
-		return orrery.Invalidf("%q is not a list, and nothing is expanded here: "+
+		return check.Invalidf("%q is not a list, and nothing is expanded here: "+
 			"let an earlier job write the list as a result, and write {from: JOB.RESULT}", shown)
 	case len(words) != 1:
-		return orrery.Invalidf("%q is not a list: write [%s]", shown, cmp.Or(strings.Join(words, ", "), "a, b"))
+		return check.Invalidf("%q is not a list: write [%s]", shown, cmp.Or(strings.Join(words, ", "), "a, b"))
 	}
-	return orrery.Invalidf(
+	return check.Invalidf(
 		"%q is not a list: write [%s] for this item, or {from: %[2]s} for a parameter, a result or a job's items",
 		shown, words[0])
 }
@@ -62,9 +63,9 @@ func adviseOnRange(name, text string) error {
 	switch {
 	case n < 1:
 		return nil
-	case n > orrery.MaxItems:
-		return orrery.Invalidf("%q is a range of %d numbers: expected a list, or up to %d shards that share them",
-			text, n, orrery.MaxItems)
+	case n > job.MaxItems:
+		return check.Invalidf("%q is a range of %d numbers: expected a list, or up to %d shards that share them",
+			text, n, job.MaxItems)
 	}
 	advice := fmt.Sprintf("{%s: %d} for the numbers 0 to %d", name, n, n-1)
 	if first > 0 && n > maxSpelledOut {
@@ -76,7 +77,7 @@ func adviseOnRange(name, text string) error {
 		}
 		advice = fmt.Sprintf("{%s: [%s]}, or %s", name, strings.Join(numbers, ", "), advice)
 	}
-	return orrery.Invalidf("%q is a range, which each does not expand: write %s", text, advice)
+	return check.Invalidf("%q is a range, which each does not expand: write %s", text, advice)
 }
 
 // warnOfRange warns of a list whose only item is a range, as in [1..5].

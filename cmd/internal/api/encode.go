@@ -9,7 +9,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
@@ -156,12 +155,12 @@ func asWritten(value any, executor string) any {
 			return true
 		}
 	case Options:
-		set, _ := orrery.ExecutorOptions(executor)
+		set, _ := option.OfExecutor(executor)
 		return optionsAsWritten(set, value)
 	case Processors:
 		all := map[string]any{}
 		for name, options := range value {
-			set, _ := orrery.ProcessorOptions(name)
+			set, _ := option.OfProcessor(name)
 			all[name] = optionsAsWritten(set, options)
 		}
 		return all
@@ -169,7 +168,7 @@ func asWritten(value any, executor string) any {
 	return value
 }
 
-func optionsAsWritten(set *orrery.OptionSet, options map[string]string) map[string]any {
+func optionsAsWritten(set *option.Set, options map[string]string) map[string]any {
 	all := map[string]any{}
 	for name, text := range options {
 		all[name] = text
@@ -184,28 +183,28 @@ func optionsAsWritten(set *orrery.OptionSet, options map[string]string) map[stri
 		}
 		var written any
 		switch o.Kind {
-		case orrery.OptionSwitch, orrery.OptionShell:
+		case option.KindSwitch, option.KindShell:
 			written = text == "true"
-		case orrery.OptionVariables:
+		case option.KindVariables:
 			written = mapOf(set.Read(options).Variables(o.Name))
-		case orrery.OptionHeaders:
+		case option.KindHeaders:
 			written = mapOf(set.Read(options).Headers(o.Name))
-		case orrery.OptionJSON, orrery.OptionArguments:
-			if set.Name != orrery.ExecutorKubernetes { // programs expect strings from the older executors
+		case option.KindJSON, option.KindArguments:
+			if set.Name != option.ExecutorKubernetes { // programs expect strings from the older executors
 				continue
 			}
 			written = option.DecodeJSON(text)
 		default:
 			continue
 		}
-		if again, _ := orrery.OptionValue(o.Name, written); again == text && written != nil {
+		if again, _ := option.TextOf(o.Name, written); again == text && written != nil {
 			all[o.Name] = written
 		}
 	}
 	return all
 }
 
-func mapOf(pairs []orrery.Pair) map[string]any {
+func mapOf(pairs []option.Pair) map[string]any {
 	all := map[string]any{}
 	for _, p := range pairs {
 		all[p.Name] = p.Value

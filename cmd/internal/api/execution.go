@@ -7,10 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -143,23 +144,23 @@ func (x *Execution) Closed() bool {
 // Ending describes why an execution ended or did not run, such as "exit code 3".
 func (x *Execution) Ending() string {
 	p := x.Progress
-	if p != nil && p.Failed > 0 && x.State != "cancelled" && orrery.Reason(x.Reason) != orrery.ReasonDeadline {
+	if p != nil && p.Failed > 0 && x.State != "cancelled" && execution.Reason(x.Reason) != execution.ReasonDeadline {
 		return strings.TrimSuffix(
 			fmt.Sprintf("%d of %s failed: %s", p.Failed, check.Plural(p.Total, p.Of), p.NameFailures(3)), ": ",
 		)
 	} else if x.Problem != "" {
 		return x.Problem
-	} else if p != nil && orrery.Reason(x.Reason) == orrery.ReasonIncomplete {
+	} else if p != nil && execution.Reason(x.Reason) == execution.ReasonIncomplete {
 		return p.Text
-	} else if x.Blocker != "" && orrery.Reason(x.Reason) == orrery.ReasonUser {
+	} else if x.Blocker != "" && execution.Reason(x.Reason) == execution.ReasonUser {
 		return "its backfill stopped at the failure of execution " + x.Blocker
 	}
-	switch reason := orrery.Reason(x.Reason); reason {
+	switch reason := execution.Reason(x.Reason); reason {
 	case "":
 		return x.State
-	case orrery.ReasonExit:
+	case execution.ReasonExit:
 		return cmp.Or(x.Failure, fmt.Sprintf("exit code %d", x.ExitCode))
-	case orrery.ReasonStartFailed:
+	case execution.ReasonStartFailed:
 		return strings.TrimSuffix(DescribeReason(reason, "")+": "+x.Failure, ": ")
 	default:
 		return cmp.Or(x.Failure, DescribeReason(reason, x.NodeName))
@@ -199,7 +200,7 @@ func common(r *orrerypb.ExecutionRecord) Execution {
 		JobName:     r.GetJobName(),
 		Scope:       r.GetScope(),
 		Group:       int64(r.GetId()),
-		Cause:       orrery.CauseKind(r.GetCause()).String(),
+		Cause:       execution.CauseKind(r.GetCause()).String(),
 		Reason:      r.GetReason(),
 		CreatedAt:   wire.Time(r.GetCreatedNs()),
 		Due:         wire.Time(r.GetDueNs()),
@@ -207,7 +208,7 @@ func common(r *orrerypb.ExecutionRecord) Execution {
 		Blocker:     FormatID(r.GetBlocker()),
 		Skips:       r.GetSkips(),
 		JobVersion:  r.GetJobVersion(),
-		Date:        orrery.Date(r.GetDate()).String(),
+		Date:        schedule.Date(r.GetDate()).String(),
 		Backfill:    FormatID(r.GetBackfill()),
 		Pause:       r.GetPause(),
 		By:          r.GetAuthor().GetWho(),
@@ -233,7 +234,7 @@ func common(r *orrerypb.ExecutionRecord) Execution {
 	}
 	for _, p := range r.GetParents() {
 		base.Parents = append(base.Parents, Parent{
-			p.GetJob(), FormatID(p.GetExecution()), orrery.Outcome(p.GetOutcome()).String(),
+			p.GetJob(), FormatID(p.GetExecution()), execution.Outcome(p.GetOutcome()).String(),
 		})
 	}
 	return base
@@ -243,7 +244,7 @@ func common(r *orrerypb.ExecutionRecord) Execution {
 func whole(r *orrerypb.ExecutionRecord) Execution {
 	x := common(r)
 	x.ID, x.State = FormatID(r.GetId()), StateOf(r)
-	x.Success = orrery.Outcome(r.GetOutcome()) == orrery.OutcomeSucceeded
+	x.Success = execution.Outcome(r.GetOutcome()) == execution.OutcomeSucceeded
 	x.FinishedAt = wire.Time(r.GetClosedNs())
 	wait := gate.WaitOf(r)
 	if x.State == "queued" {
@@ -305,7 +306,7 @@ func (x *Execution) setSlot(r *orrerypb.ExecutionRecord, slot int) {
 	x.Attempt = int(s.GetN())
 	x.Cost = fromCost(s.GetCost())
 	x.State = slotState(r, s)
-	x.Success = orrery.Outcome(s.GetOutcome()) == orrery.OutcomeSucceeded
+	x.Success = execution.Outcome(s.GetOutcome()) == execution.OutcomeSucceeded
 	if x.State == "backoff" && x.Attempt == 0 { // a slot that is pinned to a member begins in this state
 		x.State = "queued"
 		x.Wait = string(gate.ForMember)
@@ -320,7 +321,7 @@ func (x *Execution) setSlot(r *orrerypb.ExecutionRecord, slot int) {
 		if a.GetLate() {
 			x.Warnings = append(x.Warnings, fmt.Sprintf("attempt %d was declared lost and ended later: %s",
 				a.GetN(), describeResult(a)))
-		} else if a.GetResumed() && a.GetOutcome() != uint32(orrery.OutcomeLost) {
+		} else if a.GetResumed() && a.GetOutcome() != uint32(execution.OutcomeLost) {
 			x.Warnings = append(x.Warnings, fmt.Sprintf(
 				"attempt %d counted as lost until %s reconnected and reported it",
 				a.GetN(), a.GetMember()))
@@ -342,19 +343,19 @@ func (x *Execution) setSlot(r *orrerypb.ExecutionRecord, slot int) {
 	x.Reason = cmp.Or(last.GetReason(), x.Reason)
 	switch { // a deadline or a user may have ended it after that attempt
 	case s.GetCancelling() && x.State == "cancelled":
-		x.Reason = string(orrery.ReasonUser)
-	case x.Closed() && len(r.GetSlots()) == 1 && orrery.Reason(r.GetReason()) != orrery.ReasonIncomplete:
+		x.Reason = string(execution.ReasonUser)
+	case x.Closed() && len(r.GetSlots()) == 1 && execution.Reason(r.GetReason()) != execution.ReasonIncomplete:
 		x.Reason = cmp.Or(r.GetReason(), x.Reason)
 	}
-	if x.Reason == last.GetReason() && (IsVague(orrery.Reason(x.Reason)) || CallEnding(last) != "") {
+	if x.Reason == last.GetReason() && (IsVague(execution.Reason(x.Reason)) || CallEnding(last) != "") {
 		x.Failure = FailureLine(last)
 	} else if x.Reason == last.GetReason() {
 		x.Failure = WrongResponse(last)
 	}
 	x.Excerpt = Excerpt(last)
-	if x.Output == "" && orrery.Outcome(last.GetOutcome()) == orrery.OutcomeLost {
+	if x.Output == "" && execution.Outcome(last.GetOutcome()) == execution.OutcomeLost {
 		// The member reported no output.
-		x.Output = "lost: " + DescribeReason(orrery.Reason(last.GetReason()), last.GetMember()) + "\n"
+		x.Output = "lost: " + DescribeReason(execution.Reason(last.GetReason()), last.GetMember()) + "\n"
 	}
 	if x.Closed() {
 		x.FinishedAt = wire.Time(cmp.Or(result.GetFinishedNs(), last.GetEndedNs(), r.GetClosedNs()))
@@ -362,50 +363,50 @@ func (x *Execution) setSlot(r *orrerypb.ExecutionRecord, slot int) {
 }
 
 // reasons describes each reason as a clause about an execution; %s is its member.
-var reasons = map[orrery.Reason]string{
-	orrery.ReasonExit:          "its process failed",
-	orrery.ReasonTimeout:       "it exceeded its timeout",
-	orrery.ReasonDeadline:      "it exceeded its deadline",
-	orrery.ReasonStartDeadline: "it could not start before its start_deadline",
-	orrery.ReasonUser:          "a user cancelled it",
-	orrery.ReasonReplaced:      "a newer execution replaced it",
-	orrery.ReasonOverlap:       "an earlier execution of the job had not ended",
-	orrery.ReasonQueueFull:     "the job's queue was full",
-	orrery.ReasonPiledUp:       "too many executions of its job were waiting",
-	orrery.ReasonMisfire:       "there was no leader to start it in time",
-	orrery.ReasonUnplaced:      "no matching member was available in time",
-	orrery.ReasonPaused:        "the schedule was paused",
-	orrery.ReasonParameters:    "a parameter was missing or wrong",
-	orrery.ReasonResults:       "its results could not be read",
-	orrery.ReasonUnmet:         "the jobs that it waits for did not end as required in time",
-	orrery.ReasonDisabled:      "its job was disabled",
-	orrery.ReasonEarly:         "its job had not reached its starts_at",
-	orrery.ReasonDeleted:       "its job was deleted",
-	orrery.ReasonCutOff:        "%s lost contact with the leader and killed it",
-	orrery.ReasonSilent:        "%s was unreachable for too long",
-	orrery.ReasonRestarted:     "%s or its supervisor restarted and lost track of it",
-	orrery.ReasonRefused:       "%s refused to start it",
-	orrery.ReasonShutdown:      "%s was stopped or deleted",
-	orrery.ReasonStartFailed:   "its process could not be started",
-	orrery.ReasonOver:          "its job had expired or completed",
-	orrery.ReasonRestored:      "an earlier state was restored or recovered, and it may have run before that",
-	orrery.ReasonResumed:       "the member reconnected and reported the lost execution that this one was to repeat",
-	orrery.ReasonNoPing:        "no ping arrived in time",
-	reasonStopAfter:            "too many others had failed",
-	orrery.ReasonElsewhere:     "its job runs elsewhere, so the cluster cannot start it",
-	orrery.ReasonIncomplete:    "some items are not done",
-	orrery.ReasonRejected:      "a person rejected it",
-	orrery.ReasonUnapproved:    "nobody approved it in time",
+var reasons = map[execution.Reason]string{
+	execution.ReasonExit:          "its process failed",
+	execution.ReasonTimeout:       "it exceeded its timeout",
+	execution.ReasonDeadline:      "it exceeded its deadline",
+	execution.ReasonStartDeadline: "it could not start before its start_deadline",
+	execution.ReasonUser:          "a user cancelled it",
+	execution.ReasonReplaced:      "a newer execution replaced it",
+	execution.ReasonOverlap:       "an earlier execution of the job had not ended",
+	execution.ReasonQueueFull:     "the job's queue was full",
+	execution.ReasonPiledUp:       "too many executions of its job were waiting",
+	execution.ReasonMisfire:       "there was no leader to start it in time",
+	execution.ReasonUnplaced:      "no matching member was available in time",
+	execution.ReasonPaused:        "the schedule was paused",
+	execution.ReasonParameters:    "a parameter was missing or wrong",
+	execution.ReasonResults:       "its results could not be read",
+	execution.ReasonUnmet:         "the jobs that it waits for did not end as required in time",
+	execution.ReasonDisabled:      "its job was disabled",
+	execution.ReasonEarly:         "its job had not reached its starts_at",
+	execution.ReasonDeleted:       "its job was deleted",
+	execution.ReasonCutOff:        "%s lost contact with the leader and killed it",
+	execution.ReasonSilent:        "%s was unreachable for too long",
+	execution.ReasonRestarted:     "%s or its supervisor restarted and lost track of it",
+	execution.ReasonRefused:       "%s refused to start it",
+	execution.ReasonShutdown:      "%s was stopped or deleted",
+	execution.ReasonStartFailed:   "its process could not be started",
+	execution.ReasonOver:          "its job had expired or completed",
+	execution.ReasonRestored:      "an earlier state was restored or recovered, and it may have run before that",
+	execution.ReasonResumed:       "the member reconnected and reported the lost execution that this one was to repeat",
+	execution.ReasonNoPing:        "no ping arrived in time",
+	reasonStopAfter:               "too many others had failed",
+	execution.ReasonElsewhere:     "its job runs elsewhere, so the cluster cannot start it",
+	execution.ReasonIncomplete:    "some items are not done",
+	execution.ReasonRejected:      "a person rejected it",
+	execution.ReasonUnapproved:    "nobody approved it in time",
 
-	orrery.Reason(ReasonAwaited): "it has not succeeded in the upstream job",
-	orrery.Reason(ReasonAway):    "the member was away when the roll started",
-	ReasonLeft:                   "it is left from an earlier execution",
-	ReasonLetGo:                  "a user has marked it as skipped",
+	execution.Reason(ReasonAwaited): "it has not succeeded in the upstream job",
+	execution.Reason(ReasonAway):    "the member was away when the roll started",
+	ReasonLeft:                      "it is left from an earlier execution",
+	ReasonLetGo:                     "a user has marked it as skipped",
 }
 
 // DescribeReason returns a reason as a clause about an execution, such as "a user cancelled it". member is ""
 // if the execution has none.
-func DescribeReason(reason orrery.Reason, member string) string {
+func DescribeReason(reason execution.Reason, member string) string {
 	if clause, known := reasons[reason]; known {
 		return strings.Replace(clause, "%s", cmp.Or(member, "its member"), 1)
 	}
@@ -413,8 +414,8 @@ func DescribeReason(reason orrery.Reason, member string) string {
 }
 
 func fromAttempt(a *orrerypb.AttemptRecord) Attempt {
-	state := orrery.Outcome(a.GetOutcome()).String()
-	if orrery.Outcome(a.GetOutcome()) == orrery.OutcomeNone {
+	state := execution.Outcome(a.GetOutcome()).String()
+	if execution.Outcome(a.GetOutcome()) == execution.OutcomeNone {
 		state = "running"
 	}
 	return Attempt{
@@ -440,18 +441,18 @@ func describeResult(a *orrerypb.AttemptRecord) string {
 
 // StateOf returns the state of an open execution or the outcome of a closed one.
 func StateOf(r *orrerypb.ExecutionRecord) string {
-	if orrery.State(r.GetState()) == orrery.StateClosed {
-		return orrery.Outcome(r.GetOutcome()).String()
+	if execution.State(r.GetState()) == execution.StateClosed {
+		return execution.Outcome(r.GetOutcome()).String()
 	}
-	return orrery.State(r.GetState()).String()
+	return execution.State(r.GetState()).String()
 }
 
 func slotState(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord) string {
-	switch state := orrery.State(s.GetState()); {
-	case state == orrery.StateClosed:
-		return orrery.Outcome(s.GetOutcome()).String()
-	case orrery.State(r.GetState()) == orrery.StateCancelling, s.GetCancelling():
-		return orrery.StateCancelling.String()
+	switch state := execution.State(s.GetState()); {
+	case state == execution.StateClosed:
+		return execution.Outcome(s.GetOutcome()).String()
+	case execution.State(r.GetState()) == execution.StateCancelling, s.GetCancelling():
+		return execution.StateCancelling.String()
 	default:
 		return state.String()
 	}
@@ -466,16 +467,16 @@ func ExecutionID(r *orrerypb.ExecutionRecord, slot int) string {
 }
 
 // ParseExecutionID reads "<execution>", which means slot 0 or all items, or "<execution>.<slot>".
-func ParseExecutionID(text string) (id orrery.ExecutionID, slot int, err error) {
-	execution, nth, several := strings.Cut(text, ".")
-	n, err := strconv.ParseUint(execution, 10, 64)
+func ParseExecutionID(text string) (id execution.ID, slot int, err error) {
+	executionID, nth, several := strings.Cut(text, ".")
+	n, err := strconv.ParseUint(executionID, 10, 64)
 	if err == nil && several {
 		slot, err = strconv.Atoi(nth)
 	}
 	if err != nil || n == 0 || slot < 0 {
-		return 0, 0, orrery.Invalidf("execution %q: expected a number such as 17, or 17.1 for one of its parts", text)
+		return 0, 0, check.Invalidf("execution %q: expected a number such as 17, or 17.1 for one of its parts", text)
 	}
-	return orrery.ExecutionID(n), slot, nil
+	return execution.ID(n), slot, nil
 }
 
 // FormatID formats an id, or returns "" for 0.

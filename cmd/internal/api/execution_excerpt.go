@@ -7,8 +7,8 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -49,7 +49,7 @@ func WrongResponse(a *orrerypb.AttemptRecord) string {
 
 // callFailureLine returns the [FailureLine] of an attempt that has ended as a failed call does, or "".
 func callFailureLine(a *orrerypb.AttemptRecord) string {
-	if orrery.Reason(a.GetReason()) != orrery.ReasonExit || a.GetResult().GetExitCode() != callExitCode {
+	if execution.Reason(a.GetReason()) != execution.ReasonExit || a.GetResult().GetExitCode() != callExitCode {
 		return ""
 	}
 	return FailureLine(a)

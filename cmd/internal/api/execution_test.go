@@ -6,18 +6,18 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 func TestEachSlotIsAnExecution(t *testing.T) {
 	record := &orrerypb.ExecutionRecord{
-		Id: 17, JobName: "a", Cause: uint32(orrery.CauseScheduled), DueNs: 1e18, CreatedNs: 1e18 + 1, Root: 17,
-		State: uint32(orrery.StateRunning),
+		Id: 17, JobName: "a", Cause: uint32(execution.CauseScheduled), DueNs: 1e18, CreatedNs: 1e18 + 1, Root: 17,
+		State: uint32(execution.StateRunning),
 		Slots: []*orrerypb.SlotRecord{
 			{
-				State:   uint32(orrery.StateClosed),
-				Outcome: uint32(orrery.OutcomeSucceeded),
+				State:   uint32(execution.StateClosed),
+				Outcome: uint32(execution.OutcomeSucceeded),
 				N:       2,
 				Member:  "m1",
 				Fence:   5,
@@ -28,7 +28,7 @@ func TestEachSlotIsAnExecution(t *testing.T) {
 						Fence:      3,
 						AssignedNs: 1e18,
 						EndedNs:    2e18,
-						Outcome:    uint32(orrery.OutcomeLost),
+						Outcome:    uint32(execution.OutcomeLost),
 						Reason:     "silent",
 						Late:       true,
 						Result:     &orrerypb.Result{ExitCode: 3},
@@ -39,7 +39,7 @@ func TestEachSlotIsAnExecution(t *testing.T) {
 						Fence:      5,
 						AssignedNs: 2e18,
 						EndedNs:    3e18,
-						Outcome:    uint32(orrery.OutcomeSucceeded),
+						Outcome:    uint32(execution.OutcomeSucceeded),
 						Result: &orrerypb.Result{
 							Succeeded:  true,
 							StartedNs:  2e18 + 1,
@@ -50,7 +50,7 @@ func TestEachSlotIsAnExecution(t *testing.T) {
 					},
 				},
 			},
-			{State: uint32(orrery.StateRunning), N: 1, Member: "m2", Fence: 4, Attempts: []*orrerypb.AttemptRecord{
+			{State: uint32(execution.StateRunning), N: 1, Member: "m2", Fence: 4, Attempts: []*orrerypb.AttemptRecord{
 				{N: 1, Member: "m2", Fence: 4, AssignedNs: 1e18},
 			}},
 		},
@@ -85,8 +85,8 @@ func TestEachSlotIsAnExecution(t *testing.T) {
 func TestASlotWithoutAnAttempt(t *testing.T) {
 	all := FromExecution(&orrerypb.ExecutionRecord{
 		Id:    3,
-		State: uint32(orrery.StateRunning),
-		Slots: []*orrerypb.SlotRecord{{State: uint32(orrery.StateRunning), Member: "m"}},
+		State: uint32(execution.StateRunning),
+		Slots: []*orrerypb.SlotRecord{{State: uint32(execution.StateRunning), Member: "m"}},
 	})
 	if len(all) != 1 || all[0].NodeName != "m" || !all[0].StartedAt.IsZero() || all[0].Attempts != nil {
 		t.Errorf("%+v", all)
@@ -96,8 +96,8 @@ func TestASlotWithoutAnAttempt(t *testing.T) {
 func TestSkippedExecutionHasOneElement(t *testing.T) {
 	all := FromExecution(&orrerypb.ExecutionRecord{
 		Id:       3,
-		State:    uint32(orrery.StateClosed),
-		Outcome:  uint32(orrery.OutcomeSkipped),
+		State:    uint32(execution.StateClosed),
+		Outcome:  uint32(execution.OutcomeSkipped),
 		Reason:   "overlap",
 		Blocker:  2,
 		ClosedNs: 5,
@@ -132,23 +132,25 @@ func TestParseExecutionID(t *testing.T) {
 // A lost attempt has no output, so the reason takes its place.
 func TestLostAttemptShowsItsReason(t *testing.T) {
 	// Some have their own output.
-	results := map[orrery.Reason]*orrerypb.Result{orrery.ReasonRestarted: {Reason: string(orrery.ReasonRestarted)}}
-	for reason, want := range map[orrery.Reason]string{
-		orrery.ReasonSilent:    "lost: m1 was unreachable for too long\n",
-		orrery.ReasonRestarted: "lost: m1 or its supervisor restarted and lost track of it\n",
-		orrery.ReasonRefused:   "lost: m1 refused to start it\n",
-		orrery.ReasonShutdown:  "lost: m1 was stopped or deleted\n",
+	results := map[execution.Reason]*orrerypb.Result{
+		execution.ReasonRestarted: {Reason: string(execution.ReasonRestarted)},
+	}
+	for reason, want := range map[execution.Reason]string{
+		execution.ReasonSilent:    "lost: m1 was unreachable for too long\n",
+		execution.ReasonRestarted: "lost: m1 or its supervisor restarted and lost track of it\n",
+		execution.ReasonRefused:   "lost: m1 refused to start it\n",
+		execution.ReasonShutdown:  "lost: m1 was stopped or deleted\n",
 	} {
 		got := FromExecution(&orrerypb.ExecutionRecord{
 			Id:      1,
-			State:   uint32(orrery.StateClosed),
-			Outcome: uint32(orrery.OutcomeLost),
+			State:   uint32(execution.StateClosed),
+			Outcome: uint32(execution.OutcomeLost),
 			Slots: []*orrerypb.SlotRecord{{
-				State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeLost), N: 1, Member: "m1",
+				State: uint32(execution.StateClosed), Outcome: uint32(execution.OutcomeLost), N: 1, Member: "m1",
 				Attempts: []*orrerypb.AttemptRecord{{
 					N:       1,
 					Member:  "m1",
-					Outcome: uint32(orrery.OutcomeLost),
+					Outcome: uint32(execution.OutcomeLost),
 					Reason:  string(reason),
 					Result:  results[reason],
 				}},
@@ -183,14 +185,14 @@ func TestEnding(t *testing.T) {
 func TestListShowsTheDecidingReason(t *testing.T) {
 	x := &orrerypb.ExecutionRecord{
 		Id:      1,
-		State:   uint32(orrery.StateClosed),
-		Outcome: uint32(orrery.OutcomeFailed),
+		State:   uint32(execution.StateClosed),
+		Outcome: uint32(execution.OutcomeFailed),
 		Reason:  "deadline",
 		Slots: []*orrerypb.SlotRecord{{
-			State:    uint32(orrery.StateClosed),
-			Outcome:  uint32(orrery.OutcomeFailed),
+			State:    uint32(execution.StateClosed),
+			Outcome:  uint32(execution.OutcomeFailed),
 			N:        1,
-			Attempts: []*orrerypb.AttemptRecord{{N: 1, Outcome: uint32(orrery.OutcomeFailed), Reason: "exit"}},
+			Attempts: []*orrerypb.AttemptRecord{{N: 1, Outcome: uint32(execution.OutcomeFailed), Reason: "exit"}},
 		}},
 	}
 	if got := FromExecution(x)[0].Reason; got != "deadline" {

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -20,7 +20,7 @@ const (
 )
 
 // maxClause is the longest line that a member writes, in bytes.
-const maxClause = orrery.MaxOutputTail / 2
+const maxClause = execution.MaxOutputTail / 2
 
 // PlainClause returns a member's words for use within a sentence: one bounded line without a full stop, and without
 // anything that a terminal acts on or that hides text. A remote worker may send anything.
@@ -51,8 +51,8 @@ func FailureLine(a *orrerypb.AttemptRecord) string {
 
 // IsVague reports whether a reason has so many causes that only the [FailureLine] says what happened. A pod that was
 // evicted has the reason restarted, although its member has not restarted.
-func IsVague(reason orrery.Reason) bool {
-	return reason == orrery.ReasonStartFailed || reason == orrery.ReasonRestarted
+func IsVague(reason execution.Reason) bool {
+	return reason == execution.ReasonStartFailed || reason == execution.ReasonRestarted
 }
 
 // CallEnding returns "not sent" or "no response" for an HTTP call that has failed in that way, and otherwise "". Such a

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // fieldsOf maps JSON names to the fields of a struct.
@@ -35,17 +35,17 @@ func ParseJobFields(text string) (JobFields, error) {
 		}
 		_, ofJob := jobFields[name]
 		_, ofNow := nowFields[name]
-		switch near := orrery.Nearest(name, known); {
+		switch near := check.Nearest(name, known); {
 		case ofJob || ofNow:
 		case near != "":
-			return nil, orrery.Invalidf("fields: %q: unknown field; did you mean %s?", name, near)
+			return nil, check.Invalidf("fields: %q: unknown field; did you mean %s?", name, near)
 		default:
-			return nil, orrery.Invalidf("fields: %q: unknown field: expected a field of a job, or recent, running, waiting, failing, attention or command", name)
+			return nil, check.Invalidf("fields: %q: unknown field: expected a field of a job, or recent, running, waiting, failing, attention or command", name)
 		}
 		names = append(names, name)
 	}
 	if len(names) == 0 {
-		return nil, orrery.Invalidf("fields: expected comma-separated names, such as name,schedule_text,recent")
+		return nil, check.Invalidf("fields: expected comma-separated names, such as name,schedule_text,recent")
 	}
 	return names, nil
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/kballard/go-shellquote"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // OriginKey is the key of a job's metadata that holds its [Origin].
@@ -117,4 +117,4 @@ func Displaces(job, stored Job) bool {
 	return o.Source != former.Source && !isSameLine
 }
 
-func (j Job) isWatched() bool { return j.Executor == orrery.ExecutorElsewhere }
+func (j Job) isWatched() bool { return j.Executor == option.ExecutorElsewhere }

@@ -7,9 +7,10 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -94,7 +95,7 @@ func NoSuchPart(r *orrerypb.ExecutionRecord, part int) error {
 	if HasItems(r) {
 		n = len(r.GetSlots()) + len(r.GetOthers())
 	}
-	return orrery.Errorf(orrery.NotFound, "execution %d has no part %d: it has %d, counted from 0", r.GetId(), part, n)
+	return check.Errorf(check.NotFound, "execution %d has no part %d: it has %d, counted from 0", r.GetId(), part, n)
 }
 
 // commonToItems returns the fields that the items of an execution take from it.
@@ -206,7 +207,7 @@ type GivenValues map[string]string
 
 func (v *GivenValues) UnmarshalJSON(data []byte) (err error) {
 	if string(data) != "null" {
-		*v, err = orrery.ParseValues(data)
+		*v, err = job.ParseValues(data)
 	}
 	return err
 }

@@ -8,7 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -186,7 +187,7 @@ func FromViewRedacted(v *orrerypb.JobView) Job {
 	return fromView(v, wire.ToJob(v.GetRecord().GetJob()).ForReaders())
 }
 
-func fromView(v *orrerypb.JobView, w orrery.Job) Job {
+func fromView(v *orrerypb.JobView, w job.Job) Job {
 	j, s := FromDomain(w), v.GetState()
 	j.Disabled = s.GetDisabled()
 	j.SuccessCount = s.GetSuccessCount()
@@ -198,14 +199,14 @@ func fromView(v *orrerypb.JobView, w orrery.Job) Job {
 	j.Version = s.GetVersion()
 	j.CreatedAt, j.UpdatedAt = wire.Time(v.GetRecord().GetCreatedNs()), wire.Time(v.GetRecord().GetUpdatedNs())
 	j.ScheduleText = DescribeSchedule(w, unknownCluster, j.CreatedAt)
-	switch outcome := orrery.Outcome(s.GetLastOutcome()); {
+	switch outcome := execution.Outcome(s.GetLastOutcome()); {
 	case s.GetPartly():
 		j.Status = statusPartlyFailed
-	case outcome == orrery.OutcomeSucceeded:
+	case outcome == execution.OutcomeSucceeded:
 		j.Status = statusSuccess
-	case outcome == orrery.OutcomeFailed, outcome == orrery.OutcomeLost:
+	case outcome == execution.OutcomeFailed, outcome == execution.OutcomeLost:
 		j.Status = statusFailed
-	case outcome == orrery.OutcomeCancelled:
+	case outcome == execution.OutcomeCancelled:
 		j.Status = statusCancelled
 	}
 	return j
@@ -215,11 +216,11 @@ func fromView(v *orrerypb.JobView, w orrery.Job) Job {
 const unnamedZone = "Etc/UCT"
 
 // unknownCluster is used if the cluster's settings are unknown.
-var unknownCluster = orrery.ClusterConfig{Zone: unnamedZone}
+var unknownCluster = job.ClusterConfig{Zone: unnamedZone}
 
 // DescribeSchedule returns a human-readable description of a job's schedule and needs, or "" if the schedule cannot be
 // parsed. created is the job's creation time, from which @every counts.
-func DescribeSchedule(w orrery.Job, cfg orrery.ClusterConfig, created time.Time) string {
+func DescribeSchedule(w job.Job, cfg job.ClusterConfig, created time.Time) string {
 	description, _ := describeSchedule(w, cfg, created)
 	return description
 }
@@ -235,13 +236,13 @@ func BriefSchedule(v *orrerypb.JobView) string {
 }
 
 // EndsWithZone reports whether the result of [DescribeSchedule] ends with a time zone.
-func EndsWithZone(w orrery.Job, cfg orrery.ClusterConfig, created time.Time) bool {
+func EndsWithZone(w job.Job, cfg job.ClusterConfig, created time.Time) bool {
 	_, due := describeSchedule(w, cfg, created)
 	return due.zone != ""
 }
 
 // describeSchedule is [DescribeSchedule]. If the description is only about due times, it also returns its parts.
-func describeSchedule(w orrery.Job, cfg orrery.ClusterConfig, created time.Time) (string, dueTimesText) {
+func describeSchedule(w job.Job, cfg job.ClusterConfig, created time.Time) (string, dueTimesText) {
 	var all []string
 	var due dueTimesText
 	if w.Schedule != "" || len(w.Needs)+len(w.Triggers) == 0 {
@@ -255,7 +256,7 @@ func describeSchedule(w orrery.Job, cfg orrery.ClusterConfig, created time.Time)
 		all = append(all, DescribeTriggers(w))
 	}
 	if len(w.WaitFor) > 0 {
-		all = append(all, "waits for "+DescribeNeeds(orrery.Job{Needs: w.WaitFor}))
+		all = append(all, "waits for "+DescribeNeeds(job.Job{Needs: w.WaitFor}))
 	}
 	if len(all) > 1 {
 		due = dueTimesText{}
@@ -271,23 +272,23 @@ type dueTimesText struct {
 }
 
 // DescribeNeeds describes the jobs after which a job runs, such as "a and b has failed".
-func DescribeNeeds(w orrery.Job) string {
+func DescribeNeeds(w job.Job) string {
 	var all []string
 	for _, need := range w.Needs {
 		clause := need.Job
 		switch need.On {
-		case orrery.NeedFailure:
+		case job.NeedFailure:
 			clause += " has failed"
-		case orrery.NeedLost:
+		case job.NeedLost:
 			clause += " was lost"
-		case orrery.NeedFailureOrLoss:
+		case job.NeedFailureOrLoss:
 			clause += " has failed or was lost"
-		case orrery.NeedAlways:
+		case job.NeedAlways:
 			clause += " has ended"
 		}
 		all = append(all, clause)
 	}
-	if w.Join == orrery.JoinAny {
+	if w.Join == job.JoinAny {
 		return strings.Join(all, " or ")
 	}
 	return strings.Join(all, " and ")
@@ -295,21 +296,21 @@ func DescribeNeeds(w orrery.Job) string {
 
 // descriptions caches descriptions: long lists of jobs are requested often, and parsing a schedule takes longer
 // than encoding its job.
-var descriptions = descriptionCache{known: map[orrery.ScheduleSpec]dueTimesText{}}
+var descriptions = descriptionCache{known: map[schedule.Spec]dueTimesText{}}
 
 type descriptionCache struct {
 	mu    sync.Mutex
-	known map[orrery.ScheduleSpec]dueTimesText
+	known map[schedule.Spec]dueTimesText
 }
 
 // maxCachedDescriptions limits the cache to a few megabytes.
 const maxCachedDescriptions = 20_000
 
-func (s *descriptionCache) describe(w orrery.Job, cfg orrery.ClusterConfig, created time.Time) dueTimesText {
+func (s *descriptionCache) describe(w job.Job, cfg job.ClusterConfig, created time.Time) dueTimesText {
 	spec, anchored := schedule.Shared(w.ScheduleSpec(cfg, created))
 	if anchored { // hardly any other job has it, and it is cheap to parse
 		if cfg == unknownCluster {
-			cfg = orrery.ClusterConfig{} // show the anchor in UTC
+			cfg = job.ClusterConfig{} // show the anchor in UTC
 		}
 		return describeSpec(w.ScheduleSpec(cfg, created), w.Days)
 	}
@@ -332,12 +333,12 @@ func (s *descriptionCache) describe(w orrery.Job, cfg orrery.ClusterConfig, crea
 	return description
 }
 
-func describeSpec(spec orrery.ScheduleSpec, days orrery.Days) dueTimesText {
+func describeSpec(spec schedule.Spec, days schedule.Days) dueTimesText {
 	for _, name := range days.Calendars() { // only the names appear, so empty calendars do
-		spec.Calendars = spec.Calendars.With(orrery.Calendar{Name: name})
+		spec.Calendars = spec.Calendars.With(schedule.Calendar{Name: name})
 		spec.Stored = true
 	}
-	parsed, err := orrery.ParseSchedule(spec)
+	parsed, err := schedule.Parse(spec)
 	if err != nil {
 		return dueTimesText{} // the time zone data has changed since the job was written
 	}

@@ -5,9 +5,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -84,9 +85,9 @@ func FromRuns(runs []*orrerypb.Run) []Run {
 const maxCommandBytes = 300
 
 func commandLine(j *orrerypb.Job) string {
-	options := orrery.RedactOptions(j.GetExecutorConfig())
-	executor := jobs.ExecutorUnder(j.GetExecutor(), orrery.Rules(j.GetRules()))
-	line := orrery.CommandLine(executor, func(name string) string { return options[name] })
+	options := option.Redact(j.GetExecutorConfig())
+	executor := job.ExecutorUnder(j.GetExecutor(), schedule.Rules(j.GetRules()))
+	line := option.CommandLine(executor, func(name string) string { return options[name] })
 	return text.Shorten(strings.Join(strings.Fields(line), " "), maxCommandBytes)
 }
 

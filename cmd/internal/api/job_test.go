@@ -4,18 +4,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // Over the years there are more schedules than jobs, so the cache must be bounded.
 func TestDescriptionCacheIsBounded(t *testing.T) {
-	s := descriptionCache{known: map[orrery.ScheduleSpec]dueTimesText{}}
+	s := descriptionCache{known: map[schedule.Spec]dueTimesText{}}
 	for n := range maxCachedDescriptions {
-		s.known[orrery.ScheduleSpec{Anchor: int64(n)}] = dueTimesText{}
+		s.known[schedule.Spec{Anchor: int64(n)}] = dueTimesText{}
 	}
-	got := s.describe(orrery.Job{Schedule: "@daily"}, orrery.ClusterConfig{}, time.Time{})
+	got := s.describe(job.Job{Schedule: "@daily"}, job.ClusterConfig{}, time.Time{})
 	if got.whole == "" || len(s.known) != 1 {
 		t.Errorf("%q, and %d are known", got, len(s.known))
 	}
@@ -23,8 +24,8 @@ func TestDescriptionCacheIsBounded(t *testing.T) {
 
 func TestDescribeSchedule(t *testing.T) {
 	created := time.Date(2027, 1, 29, 17, 0, 0, 0, time.UTC)
-	needs := func(all ...orrery.Need) orrery.Job { return orrery.Job{Needs: all} }
-	for want, job := range map[string]orrery.Job{
+	needs := func(all ...job.Need) job.Job { return job.Job{Needs: all} }
+	for want, job := range map[string]job.Job{
 		"at 02:30 on weekdays, Europe/Berlin":                {Schedule: "30 2 * * 1-5", Timezone: "Europe/Berlin"},
 		"at 02:30 on weekdays, Asia/Tokyo":                   {Schedule: "TZ=Asia/Tokyo 30 2 * * 1-5"},
 		"at 02:30 on weekdays, UTC":                          {Schedule: "30 2 * * 1-5", Timezone: "UTC"},
@@ -32,16 +33,16 @@ func TestDescribeSchedule(t *testing.T) {
 		"every 90 seconds":                                   {Schedule: "@every 90s"},
 		"every 2 weeks from Friday 2027-01-29 at 17:00, UTC": {Schedule: "@every 2w"},
 		"never by itself":                                    {Schedule: "@manually"},
-		"after a":                                            needs(orrery.Need{Job: "a"}),
+		"after a":                                            needs(job.Need{Job: "a"}),
 		"after a and b has failed and c has ended": needs(
-			orrery.Need{Job: "a"},
-			orrery.Need{Job: "b", On: orrery.NeedFailure},
-			orrery.Need{Job: "c", On: orrery.NeedAlways},
+			job.Need{Job: "a"},
+			job.Need{Job: "b", On: job.NeedFailure},
+			job.Need{Job: "c", On: job.NeedAlways},
 		),
 		"every hour; after a or b was lost": {
 			Schedule: "@hourly",
-			Join:     orrery.JoinAny,
-			Needs:    []orrery.Need{{Job: "a"}, {Job: "b", On: orrery.NeedLost}},
+			Join:     job.JoinAny,
+			Needs:    []job.Need{{Job: "a"}, {Job: "b", On: job.NeedLost}},
 		},
 	} {
 		view := &orrerypb.JobView{Record: &orrerypb.JobRecord{Job: wire.FromJob(job), CreatedNs: wire.Nanos(created)}}

@@ -10,9 +10,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // A [Job] has Dkron's fields, since programs depend on them. People get the keys of the manual. This file writes
@@ -36,9 +37,9 @@ func (k Keys) Job(j Job) Fields {
 
 // Named returns any other definition in these keys.
 func (k Keys) Named(n Named) Named {
-	if limit, ok := n.Quotas[string(orrery.QuotaRuns)]; ok && k == KeysOrrery {
+	if limit, ok := n.Quotas[string(access.QuotaRuns)]; ok && k == KeysOrrery {
 		n.Quotas = maps.Clone(n.Quotas)
-		delete(n.Quotas, string(orrery.QuotaRuns))
+		delete(n.Quotas, string(access.QuotaRuns))
 		n.Quotas[QuotaExecutions] = limit
 	}
 	return n
@@ -61,7 +62,7 @@ const KeyScript = "script"
 // CommandKeys returns the options of the executor shell that stand beside the key command: all whose names are not
 // fields of a job.
 func CommandKeys() (keys []string) {
-	set, _ := orrery.ExecutorOptions(orrery.ExecutorShell)
+	set, _ := option.OfExecutor(option.ExecutorShell)
 	for _, o := range set.Options {
 		if _, taken := jobFields[o.Name]; !taken {
 			keys = append(keys, o.Name)
@@ -72,8 +73,8 @@ func CommandKeys() (keys []string) {
 
 // ExecutorKeys returns the executors whose name is a key of a job, with their options below it.
 func ExecutorKeys() (keys []string) {
-	for _, set := range orrery.ExecutorSets() {
-		if set.Name != orrery.ExecutorShell && !set.Later {
+	for _, set := range option.ExecutorSets() {
+		if set.Name != option.ExecutorShell && !set.Later {
 			keys = append(keys, set.Name)
 		}
 	}
@@ -92,7 +93,7 @@ var leadingKeys = slices.Concat(
 func (j Job) AsWritten() Fields {
 	if j.Concurrency == "forbid" {
 		j.Concurrency = ""
-		j.Overlap = orrery.OverlapSkip.String()
+		j.Overlap = job.OverlapSkip.String()
 	}
 	if j.ParentJob != "" && j.Schedule == "" {
 		j.Needs = []Need{{Job: j.ParentJob}}
@@ -120,7 +121,7 @@ func rankOf(key string) int {
 func withoutDefaultOutcome(needs []Need) []Need {
 	needs = slices.Clone(needs)
 	for i := range needs {
-		if needs[i].On == orrery.NeedSuccess.String() {
+		if needs[i].On == job.NeedSuccess.String() {
 			needs[i].On = ""
 		}
 	}
@@ -128,13 +129,13 @@ func withoutDefaultOutcome(needs []Need) []Need {
 }
 
 // MeantExecutor returns the name under which to look up the job's options: see [jobs.ExecutorUnder].
-func (j *Job) MeantExecutor() string { return jobs.ExecutorUnder(j.Executor, orrery.Rules(j.Rules)) }
+func (j *Job) MeantExecutor() string { return job.ExecutorUnder(j.Executor, schedule.Rules(j.Rules)) }
 
 // takeExecutor returns the keys that say what the job runs, and clears the fields that they replace.
 func (j *Job) takeExecutor() Fields {
 	switch options := j.ExecutorConfig; {
 	case j.Command != "":
-	case j.Executor == orrery.ExecutorShell && options["command"] != "" && options["shell"] != ShellAuto:
+	case j.Executor == option.ExecutorShell && options["command"] != "" && options["shell"] != ShellAuto:
 		return j.takeCommand()
 	case slices.Contains(ExecutorKeys(), j.MeantExecutor()) && len(options) > 0:
 		key := Field{j.Executor, j.orderedOptions()}
@@ -170,7 +171,7 @@ func (j *Job) takeCommand() (fields Fields) {
 
 // orderedOptions returns the options of a built-in executor in the order of the reference, then unknown ones.
 func (j *Job) orderedOptions() (fields Fields) {
-	set, _ := orrery.ExecutorOptions(j.Executor)
+	set, _ := option.OfExecutor(j.Executor)
 	values := optionsAsWritten(set, j.ExecutorConfig)
 	for _, o := range set.Options {
 		if value, isSet := values[o.Name]; isSet {

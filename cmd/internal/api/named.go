@@ -6,9 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -91,7 +92,7 @@ func (n Named) Kind() string {
 func (n Named) Name() string { return cmp.Or(n.Calendar, n.Resource, n.Pause, n.Scope) }
 
 // Problems returns all validation errors. It accepts the names of calendars that cfg lacks.
-func (n Named) Problems(cfg orrery.ClusterConfig) (all []error) {
+func (n Named) Problems(cfg job.ClusterConfig) (all []error) {
 	v := reflect.ValueOf(n)
 	for _, c := range namedColumns {
 		kind := v.Type().Field(c.index).Tag.Get("kind")
@@ -124,15 +125,15 @@ func (n Named) Problems(cfg orrery.ClusterConfig) (all []error) {
 }
 
 // Warnings reports valid but probably unintended settings.
-func (n Named) Warnings(cfg orrery.ClusterConfig, now time.Time) []string {
+func (n Named) Warnings(cfg job.ClusterConfig, now time.Time) []string {
 	return check.Texts(n.Doubts(cfg, now))
 }
 
 // Doubts returns the warnings as errors, of which some know their field.
-func (n Named) Doubts(cfg orrery.ClusterConfig, now time.Time) []error {
+func (n Named) Doubts(cfg job.ClusterConfig, now time.Time) []error {
 	switch n.Kind() {
 	case KindCalendar:
-		return schedule.CalendarDoubts(n.ToCalendar(), orrery.DateOf(now, zoneOf(orrery.Job{}, cfg)))
+		return schedule.CalendarDoubts(n.ToCalendar(), schedule.DateOf(now, zoneOf(job.Job{}, cfg)))
 	case KindResource:
 		return nil
 	case KindScope:
@@ -144,15 +145,15 @@ func (n Named) Doubts(cfg orrery.ClusterConfig, now time.Time) []error {
 }
 
 // ToCalendar converts a calendar without validating it.
-func (n Named) ToCalendar() orrery.Calendar {
-	return orrery.Calendar{Name: n.Calendar, Description: n.Description, Scope: n.Scope, Dates: n.Dates}
+func (n Named) ToCalendar() schedule.Calendar {
+	return schedule.Calendar{Name: n.Calendar, Description: n.Description, Scope: n.Scope, Dates: n.Dates}
 }
 
 // ToPause converts a pause without validating it. The error is about a value that cannot be converted.
-func (n Named) ToPause(cfg orrery.ClusterConfig) (orrery.Pause, error) {
+func (n Named) ToPause(cfg job.ClusterConfig) (pause.Pause, error) {
 	c := conversion{}
-	zone := zoneOf(orrery.Job{Schedule: n.Schedule, Timezone: n.Timezone}, cfg)
-	p := orrery.Pause{
+	zone := zoneOf(job.Job{Schedule: n.Schedule, Timezone: n.Timezone}, cfg)
+	p := pause.Pause{
 		Name:        n.Pause,
 		Description: n.Description,
 		Schedule:    n.Schedule,
@@ -175,12 +176,12 @@ func (n Named) ToPause(cfg orrery.ClusterConfig) (orrery.Pause, error) {
 }
 
 // ToResource is like ToPause, for a resource.
-func (n Named) ToResource() (orrery.Resource, error) {
+func (n Named) ToResource() (placement.Resource, error) {
 	c := conversion{}
 	if n.Capacity == "" {
 		c.fail(check.Missingf("capacity", "expected the amount that the cluster has, such as 1 for a lock"))
 	}
-	r := orrery.Resource{
+	r := placement.Resource{
 		Name:        n.Resource,
 		Description: n.Description,
 		Capacity:    c.amount("capacity", n.Capacity),
@@ -190,12 +191,12 @@ func (n Named) ToResource() (orrery.Resource, error) {
 }
 
 // FromCalendar is the inverse of [Named.ToCalendar].
-func FromCalendar(c orrery.Calendar) Named {
+func FromCalendar(c schedule.Calendar) Named {
 	return Named{Calendar: c.Name, Description: c.Description, Scope: c.Scope, Dates: c.Dates}
 }
 
 // FromPause is the inverse of [Named.ToPause].
-func FromPause(p orrery.Pause) Named {
+func FromPause(p pause.Pause) Named {
 	return Named{
 		Pause:       p.Name,
 		Description: p.Description,
@@ -214,7 +215,7 @@ func FromPause(p orrery.Pause) Named {
 }
 
 // ToWire converts a valid definition to its record.
-func (n Named) ToWire(cfg orrery.ClusterConfig) *orrerypb.Named {
+func (n Named) ToWire(cfg job.ClusterConfig) *orrerypb.Named {
 	switch n.Kind() {
 	case KindCalendar:
 		return wire.FromCalendar(n.ToCalendar())
@@ -248,7 +249,7 @@ func FromNamed(n *orrerypb.Named) Named {
 }
 
 // WithNamed returns cfg with the valid calendars among the definitions, which replace those of the same name.
-func WithNamed(cfg orrery.ClusterConfig, all []Named) orrery.ClusterConfig {
+func WithNamed(cfg job.ClusterConfig, all []Named) job.ClusterConfig {
 	for _, n := range all {
 		if c := n.ToCalendar(); c.Validate() == nil {
 			cfg.Calendars = cfg.Calendars.With(c)

@@ -4,7 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -27,9 +28,9 @@ func TriggerOf(key, source string, author *orrerypb.Author) (kind, caller string
 	switch {
 	case source == "":
 		return "", ""
-	case orrery.IsFileKey(key):
+	case job.IsFileKey(key):
 		return ByFile, ""
-	case source != orrery.TriggerCall:
+	case source != option.TriggerCall:
 		return ByMessage, ""
 	}
 	caller = strings.TrimPrefix(author.GetWho(), callerPrefix)
@@ -61,14 +62,14 @@ func describeStarter(trigger, caller, source, by string) string {
 }
 
 // DescribeTriggers says how its triggers start a job, such as "by webhook or by file /in/*.csv".
-func DescribeTriggers(j orrery.Job) string {
+func DescribeTriggers(j job.Job) string {
 	var all []string
 	for _, t := range j.Triggers {
 		text := "by message from " + t.String()
 		switch t.Kind {
-		case orrery.TriggerCall:
+		case option.TriggerCall:
 			text = "by webhook"
-		case orrery.TriggerFile:
+		case option.TriggerFile:
 			text = "by " + t.String()
 		}
 		if !slices.Contains(all, text) { // a webhook may have several keys

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 func TestAValueThatCountsAsAbsentGivesAWarning(t *testing.T) {
@@ -21,12 +21,12 @@ func TestAValueThatCountsAsAbsentGivesAWarning(t *testing.T) {
 		{dkron + `,"targets":"one","tags":{"a":"b:1"},"dst":{"gap":"shift","repeat":"last"}`, ""},
 		{`"command":"true","targets":"one","retry":{"max":1,"node":"any"},"dst":{"gap":"shift"},"misfire":"once"`, ""},
 	} {
-		job := api.Job{Name: "a", Schedule: "0 0 12 * * *"}
-		if err := json.Unmarshal([]byte("{"+test.fields+"}"), &job); err != nil {
+		j := api.Job{Name: "a", Schedule: "0 0 12 * * *"}
+		if err := json.Unmarshal([]byte("{"+test.fields+"}"), &j); err != nil {
 			t.Fatal(err)
 		}
-		w, err := job.ToDomain(orrery.ClusterConfig{})
-		got := strings.Join(job.Warnings(w, orrery.ClusterConfig{}, time.Unix(1.8e9, 0)), "\n")
+		w, err := j.ToDomain(job.ClusterConfig{})
+		got := strings.Join(j.Warnings(w, job.ClusterConfig{}, time.Unix(1.8e9, 0)), "\n")
 		if err != nil || !strings.Contains(got, test.want) || (test.want == "" && got != "") {
 			t.Errorf("%s: %q, want %q; %v", test.fields, got, test.want, err)
 		}

@@ -13,10 +13,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/schema"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 var update = flag.Bool("update", false, "rewrite the generated tables in docs")
@@ -87,19 +89,19 @@ func TestDocExamplesAreValid_golden(t *testing.T) {
 		}
 		for _, d := range jobs {
 			if d.Named != nil {
-				for _, err := range d.Problems(orrery.ClusterConfig{}) {
+				for _, err := range d.Problems(job.ClusterConfig{}) {
 					t.Errorf("%s: %v", d.Name(), err)
 				}
 				continue
 			}
-			job, err := d.Job.ToDomain(orrery.ClusterConfig{})
+			j, err := d.Job.ToDomain(job.ClusterConfig{})
 			if err != nil {
 				t.Errorf("%s: %v", d.Job.Name, err)
 			}
-			if warnings := job.Warnings(orrery.ClusterConfig{}, time.Now()); len(warnings) > 0 {
+			if warnings := j.Warnings(job.ClusterConfig{}, time.Now()); len(warnings) > 0 {
 				t.Errorf("%s: %q", d.Job.Name, warnings)
 			}
-			for _, need := range job.Needs {
+			for _, need := range j.Needs {
 				if !names[need.Job] {
 					t.Errorf("%s: needs %s, which is not defined", d.Job.Name, need.Job)
 				}
@@ -134,16 +136,16 @@ func (p *page) table(kind string, args []string) string {
 		return p.fields(fieldsNamed[api.Declaration](args))
 	case "notice":
 		var names []string
-		for _, f := range reflect.VisibleFields(reflect.TypeFor[orrery.Notice]()) {
+		for _, f := range reflect.VisibleFields(reflect.TypeFor[job.Notice]()) {
 			names = append(names, "`{{."+f.Name+"}}`")
 		}
 		return strings.Join(names, " ") + ".\n"
 	case "triggers":
-		return p.options(orrery.TriggerSets())
+		return p.options(option.TriggerSets())
 	case "executors":
-		return p.options(orrery.ExecutorSets())
+		return p.options(option.ExecutorSets())
 	case "processors":
-		return p.options(orrery.ProcessorSets())
+		return p.options(option.ProcessorSets())
 	}
 	p.t.Errorf("unknown kind of table %q", kind)
 	return ""
@@ -173,7 +175,7 @@ func (p *page) schedules(args []string) string {
 		if strings.HasPrefix(line, "#") || strings.HasPrefix(line, "words ") {
 			continue
 		}
-		s, err := orrery.ParseSchedule(orrery.ScheduleSpec{
+		s, err := schedule.Parse(schedule.Spec{
 			Text:   line,
 			Zone:   zone,
 			Name:   "backup",
@@ -258,7 +260,7 @@ func jsonName(f reflect.StructField) string {
 }
 
 // options returns a section for each option set.
-func (p *page) options(sets []*orrery.OptionSet) string {
+func (p *page) options(sets []*option.Set) string {
 	text := ""
 	for _, set := range sets {
 		text += fmt.Sprintf("\n### %s\n\n`%s` %s.", set.Name, set.Name, set.About)
@@ -272,12 +274,12 @@ func (p *page) options(sets []*orrery.OptionSet) string {
 			)
 		}
 		listed := set.Options
-		if set.Name == orrery.ExecutorShell {
+		if set.Name == option.ExecutorShell {
 			text += " Its options stand beside `command`. To limit its time, use the job's `timeout`."
 			listed = schema.CommandOptions()
 		}
 		text += "\n\n| option | meaning | type | default |\n|---|---|---|---|\n"
-		if set.Name == orrery.ExecutorShell {
+		if set.Name == option.ExecutorShell {
 			text += fmt.Sprintf("| `%s` | %s | text |  |\n", api.KeyScript, schema.AboutScript)
 		}
 		text += p.optionRows(set.Name, listed)
@@ -287,7 +289,7 @@ func (p *page) options(sets []*orrery.OptionSet) string {
 
 // optionRows returns the rows of a set's options. Optional ones that an earlier set has too, such as those for TLS,
 // become a link to that set, unless their rows are quicker to read again than to look up.
-func (p *page) optionRows(set string, listed []orrery.Option) (text string) {
+func (p *page) optionRows(set string, listed []option.Option) (text string) {
 	const minSharedBytes = 300
 	shared := map[string][]string{} // names, by the earlier set
 	sharedBytes := map[string]int{}
@@ -311,7 +313,7 @@ func (p *page) optionRows(set string, listed []orrery.Option) (text string) {
 	return text
 }
 
-func optionRow(o orrery.Option) string {
+func optionRow(o option.Option) string {
 	fallback := ""
 	form := o.Form()
 	name := "`" + o.Name + "`"
@@ -322,9 +324,9 @@ func optionRow(o orrery.Option) string {
 		fallback = "`" + o.Default + "`"
 	}
 	switch {
-	case o.Kind == orrery.OptionSwitch: // the page explains these two types once
+	case o.Kind == option.KindSwitch: // the page explains these two types once
 		form = "boolean"
-	case o.Kind == orrery.OptionDuration:
+	case o.Kind == option.KindDuration:
 		form = "duration"
 	case len(o.Words) > 0:
 		form = "`" + strings.Join(o.Words, "`, `") + "`"

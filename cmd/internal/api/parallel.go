@@ -9,9 +9,9 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // Clients of release 1.1.0 decode parallel as one value, and stop_after as a number. So only requests and files have a
@@ -30,7 +30,7 @@ func (s *Steps) UnmarshalJSON(data []byte) error {
 	if !isList {
 		list = []any{value}
 	} else if len(list) == 0 {
-		return orrery.Invalidf("the list is empty: expected steps such as [1, 25%%]")
+		return check.Invalidf("the list is empty: expected steps such as [1, 25%%]")
 	}
 	for _, step := range list {
 		*s = append(*s, Amount(itemText(step)))
@@ -66,7 +66,7 @@ func (t *Threshold) UnmarshalJSON(data []byte) error {
 	number, isPercent := strings.CutSuffix(strings.TrimSpace(itemText(value)), "%")
 	n, isNumber := yaml.Int(strings.TrimSpace(number))
 	if !isNumber || (isPercent && (n < 1 || n > 100)) {
-		return orrery.Invalidf("%s: expected a whole number, or a percentage from 1%% to 100%%", excerpt(data))
+		return check.Invalidf("%s: expected a whole number, or a percentage from 1%% to 100%%", excerpt(data))
 	}
 	*t = thresholdOf(n)
 	if isPercent {
@@ -82,7 +82,7 @@ func (Threshold) Schema(huma.Registry) *huma.Schema {
 	return &huma.Schema{Type: huma.TypeInteger, Format: "int64"}
 }
 
-func (c *conversion) parallel(w *orrery.Job, j *Job) {
+func (c *conversion) parallel(w *job.Job, j *Job) {
 	if len(j.Parallel) > 1 && len(j.Canary) > 0 {
 		c.fail(check.Fieldf("canary", "parallel has steps too: set only one of them"))
 	}
@@ -98,8 +98,8 @@ func (c *conversion) parallel(w *orrery.Job, j *Job) {
 	}
 }
 
-func (c *conversion) step(a Amount) orrery.Parallel {
-	step, err := orrery.ParseParallel(strings.ReplaceAll(string(a), " ", ""))
+func (c *conversion) step(a Amount) job.Parallel {
+	step, err := job.ParseParallel(strings.ReplaceAll(string(a), " ", ""))
 	if err == nil {
 		return step
 	}
@@ -108,10 +108,10 @@ func (c *conversion) step(a Amount) orrery.Parallel {
 			check.Quote(string(a)))
 	}
 	c.fail(err)
-	return orrery.Parallel{N: 1} // valid, so that the error is reported once
+	return job.Parallel{N: 1} // valid, so that the error is reported once
 }
 
-func (c *conversion) stopAfter(w *orrery.Job, j *Job) {
+func (c *conversion) stopAfter(w *job.Job, j *Job) {
 	number, isPercent := strings.CutSuffix(string(j.StopAfter), "%")
 	n, _ := strconv.Atoi(number) // "" is 0
 	w.StopAfterPercent = j.StopAfterPercent

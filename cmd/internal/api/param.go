@@ -7,10 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -69,8 +70,8 @@ type Param struct {
 	Position uint32 `json:"-"` // see [Params.SetOrder]
 }
 
-func (c *conversion) param(name string, p Param) orrery.Param {
-	w := orrery.Param{
+func (c *conversion) param(name string, p Param) job.Param {
+	w := job.Param{
 		Choices:  p.Choices,
 		Default:  (*string)(p.Default),
 		From:     p.From,
@@ -84,13 +85,13 @@ func (c *conversion) param(name string, p Param) orrery.Param {
 	if w.Slash.UnmarshalText([]byte(p.Slash)) != nil {
 		c.fail(check.Valuef("params."+name+".slash", "%q: expected allow or refuse", p.Slash))
 	}
-	if w.Type == orrery.ParamBoolean && w.Default != nil {
+	if w.Type == job.ParamBoolean && w.Default != nil {
 		w.Default = new(strings.ToLower(*w.Default)) // YAML also has True and TRUE
 	}
 	return w
 }
 
-func fromParam(_ string, w orrery.Param) Param {
+func fromParam(_ string, w job.Param) Param {
 	return Param{
 		Type:     enumName(w.Type),
 		Choices:  w.Choices,
@@ -120,12 +121,12 @@ func FromValues(values []*orrerypb.Value) (all []Value) {
 			v.GetName(),
 			v.GetValue(),
 			v.GetSecret(),
-			cmp.Or(v.GetSource(), string(orrery.SourceGiven)),
+			cmp.Or(v.GetSource(), string(job.SourceGiven)),
 			v.GetJob(),
 			FormatID(v.GetExecution()),
 		}
 		if value.Secret {
-			value.Text = orrery.Redacted
+			value.Text = option.Redacted
 		}
 		all = append(all, value)
 	}

@@ -6,16 +6,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 func TestWarningsHaveParts(t *testing.T) {
 	doubtsOf := func(n api.Named) []error {
-		return n.Doubts(orrery.ClusterConfig{}, time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC))
+		return n.Doubts(job.ClusterConfig{}, time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC))
 	}
 	for _, c := range []struct {
 		prefix string
@@ -44,12 +44,12 @@ func TestWarningsHaveParts(t *testing.T) {
 }
 
 func TestABriefScheduleOmitsTheClustersZone(t *testing.T) {
-	for want, job := range map[string]orrery.Job{
+	for want, job := range map[string]job.Job{
 		"at 02:30":                {Schedule: "30 2 * * *"},
 		"at 02:30, Europe/Berlin": {Schedule: "30 2 * * *", Timezone: "Europe/Berlin"},
-		"after a":                 {Needs: []orrery.Need{{Job: "a"}}},
+		"after a":                 {Needs: []job.Need{{Job: "a"}}},
 
-		"at 02:30, the cluster's zone; waits for a": {Schedule: "30 2 * * *", WaitFor: []orrery.Need{{Job: "a"}}},
+		"at 02:30, the cluster's zone; waits for a": {Schedule: "30 2 * * *", WaitFor: []job.Need{{Job: "a"}}},
 	} {
 		view := &orrerypb.JobView{Record: &orrerypb.JobRecord{Job: wire.FromJob(job)}}
 		if got := api.BriefSchedule(view); got != want {

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // PeriodNames are the periods that [ParsePeriod] knows by name. A week begins on Monday.
@@ -15,7 +15,7 @@ var PeriodNames = []string{"today", "yesterday", "this-week", "last-week", "this
 func ParsePeriod(text string, now time.Time) (from, to time.Time, err error) {
 	first, next := datesOfPeriod(text, now)
 	if first.Year() < 1970 || first.Year() > 2200 {
-		return from, to, orrery.Invalidf("%.40q: expected %s, a month such as 2027-03, or a date such as 2027-03-01",
+		return from, to, check.Invalidf("%.40q: expected %s, a month such as 2027-03, or a date such as 2027-03-01",
 			text, strings.Join(PeriodNames, ", "))
 	}
 	return startOfDay(first, now.Location()), startOfDay(next, now.Location()), nil

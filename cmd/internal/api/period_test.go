@@ -4,8 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 func TestPeriodsFollowTheCalendarOfTheirZone(t *testing.T) {
@@ -22,7 +23,7 @@ func TestPeriodsFollowTheCalendarOfTheirZone(t *testing.T) {
 		{"America/Havana", "2024-03-10", "2024-03-10T01:00:00-04:00", "2024-03-11T00:00:00-04:00"}, // no midnight
 		{"America/Havana", "2024-11-03", "2024-11-03T00:00:00-04:00", "2024-11-04T00:00:00-05:00"}, // two
 	} {
-		zone, err := orrery.LoadZone(c.zone)
+		zone, err := schedule.LoadZone(c.zone)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -32,7 +33,7 @@ func TestPeriodsFollowTheCalendarOfTheirZone(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"", "March", "2024-13", "2024-02-30", "9999-01", "7d"} {
-		if _, _, err := api.ParsePeriod(text, now); orrery.CodeOf(err) != orrery.Invalid {
+		if _, _, err := api.ParsePeriod(text, now); check.CodeOf(err) != check.Invalid {
 			t.Errorf("%q: %v", text, err)
 		}
 	}

@@ -3,7 +3,7 @@ package api
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -17,14 +17,14 @@ type Pipeline struct {
 	Role     string            `json:"role" enum:"read,run,write,admin" doc:"that the pipeline has in this scope"`
 }
 
-func toPipelines(all []Pipeline) (converted []orrery.Pipeline, invalid error) {
+func toPipelines(all []Pipeline) (converted []access.Pipeline, invalid error) {
 	for i, p := range all {
-		role, err := orrery.ParseRole(p.Role)
-		if p.Role != "" && (err != nil || role < orrery.RoleRead) {
+		role, err := access.ParseRole(p.Role)
+		if p.Role != "" && (err != nil || role < access.RoleRead) {
 			return nil, check.Fieldf("pipelines", "entry %d: role %s: expected read, run, write or admin",
 				i+1, check.Quote(p.Role))
 		}
-		converted = append(converted, orrery.Pipeline{
+		converted = append(converted, access.Pipeline{
 			Name:     p.Name,
 			Issuer:   p.Issuer,
 			Audience: p.Audience,
@@ -35,7 +35,7 @@ func toPipelines(all []Pipeline) (converted []orrery.Pipeline, invalid error) {
 	return converted, nil
 }
 
-func fromPipelines(all []orrery.Pipeline) (converted []Pipeline) {
+func fromPipelines(all []access.Pipeline) (converted []Pipeline) {
 	for _, p := range all {
 		converted = append(converted, Pipeline{p.Name, p.Issuer, p.Audience, p.Claims, p.Role.String()})
 	}

@@ -1,18 +1,18 @@
 package api
 
-import "github.com/orrery-scheduler/orrery"
+import "github.com/orrery-scheduler/orrery/internal/check"
 
 // Problem is an RFC 9457 error, for clients that accept application/problem+json.
 type Problem struct {
-	Type       string      `json:"type" doc:"urn:orrery: followed by the code"`
-	Title      string      `json:"title"`
-	Status     int         `json:"status"`
-	Detail     string      `json:"detail"`
-	Code       orrery.Code `json:"code"`
-	Dependents []string    `json:"dependents,omitempty" doc:"jobs that need this job or use this calendar, and so prevent its deletion"`
-	Errors     []Mistake   `json:"errors,omitempty" doc:"all errors in the submitted jobs, with their positions"`
-	Override   string      `json:"override,omitempty" enum:"confirmed,again" doc:"set if a start was refused because it might repeat work or change its values. Says how to start anyway: with the parameter confirmed, or only with intent=again"`
-	At         *int        `json:"at,omitempty" doc:"offset of the error in the submitted schedule, in UTF-16 units from 0; absent if unknown"`
+	Type       string     `json:"type" doc:"urn:orrery: followed by the code"`
+	Title      string     `json:"title"`
+	Status     int        `json:"status"`
+	Detail     string     `json:"detail"`
+	Code       check.Code `json:"code"`
+	Dependents []string   `json:"dependents,omitempty" doc:"jobs that need this job or use this calendar, and so prevent its deletion"`
+	Errors     []Mistake  `json:"errors,omitempty" doc:"all errors in the submitted jobs, with their positions"`
+	Override   string     `json:"override,omitempty" enum:"confirmed,again" doc:"set if a start was refused because it might repeat work or change its values. Says how to start anyway: with the parameter confirmed, or only with intent=again"`
+	At         *int       `json:"at,omitempty" doc:"offset of the error in the submitted schedule, in UTF-16 units from 0; absent if unknown"`
 }
 
 // The values of [Problem.Override].

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -79,8 +79,8 @@ func ProgressOf(r *orrerypb.ExecutionRecord) *Progress {
 // hasFailed reports whether a slot counts as failed in a [Progress]. One that a deadline has kept from
 // starting does not.
 func hasFailed(s *orrerypb.SlotRecord) bool {
-	outcome := orrery.Outcome(s.GetOutcome())
-	return outcome == orrery.OutcomeLost || (outcome == orrery.OutcomeFailed && s.GetN() > 0)
+	outcome := execution.Outcome(s.GetOutcome())
+	return outcome == execution.OutcomeLost || (outcome == execution.OutcomeFailed && s.GetN() > 0)
 }
 
 func (p *Progress) describe() string {
@@ -161,18 +161,18 @@ func (x *Execution) summarizeItems(r *orrerypb.ExecutionRecord) {
 // setUnstarted says why an item has no attempt.
 func (x *Execution) setUnstarted(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord) {
 	p := r.GetProgress()
-	switch outcome := orrery.Outcome(s.GetOutcome()); {
+	switch outcome := execution.Outcome(s.GetOutcome()); {
 	case s.GetCancelling():
-		x.Reason = string(orrery.ReasonUser)
-	case outcome == orrery.OutcomeSkipped:
+		x.Reason = string(execution.ReasonUser)
+	case outcome == execution.OutcomeSkipped:
 		x.Reason = reasonStopAfter
-	case outcome == orrery.OutcomeLost:
-		x.Reason = string(orrery.ReasonUnplaced)
-	case outcome != orrery.OutcomeNone:
+	case outcome == execution.OutcomeLost:
+		x.Reason = string(execution.ReasonUnplaced)
+	case outcome != execution.OutcomeNone:
 		x.Reason = cmp.Or(r.GetCancelling(), r.GetReason())
 	case p.GetHeld() != "":
 		x.setHold(gate.Wait(p.GetHeld()), p.GetHeldBy())
-	case orrery.State(s.GetState()) == orrery.StateQueued:
+	case execution.State(s.GetState()) == execution.StateQueued:
 		x.Wait = waitTurn
 		x.WaitsFor = "it waits for its turn"
 	case s.GetItem().GetHome() != "":

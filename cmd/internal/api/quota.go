@@ -7,11 +7,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
-// QuotaExecutions is the manual's key for [orrery.QuotaRuns]. The state and the API's responses have the latter.
+// QuotaExecutions is the manual's key for [access.QuotaRuns]. The state and the API's responses have the latter.
 const QuotaExecutions = "executions"
 
 // QuotaUse says how much of one of its quotas a scope uses.
@@ -31,7 +31,7 @@ func (u QuotaUse) String() string {
 	return text
 }
 
-func (c *conversion) quotas(written map[string]Amount) (all map[orrery.Quota]int64) {
+func (c *conversion) quotas(written map[string]Amount) (all map[access.Quota]int64) {
 	for _, name := range slices.Sorted(maps.Keys(written)) {
 		n, err := strconv.ParseInt(strings.TrimSpace(string(written[name])), 10, 64)
 		if err != nil {
@@ -40,11 +40,11 @@ func (c *conversion) quotas(written map[string]Amount) (all map[orrery.Quota]int
 			continue
 		}
 		if all == nil {
-			all = map[orrery.Quota]int64{}
+			all = map[access.Quota]int64{}
 		}
-		quota := orrery.Quota(name)
+		quota := access.Quota(name)
 		if name == QuotaExecutions {
-			quota = orrery.QuotaRuns
+			quota = access.QuotaRuns
 		}
 		if other, both := all[quota]; both && other != n {
 			c.fail(check.Fieldf("quotas", "executions and runs disagree: set only one of them"))
@@ -54,7 +54,7 @@ func (c *conversion) quotas(written map[string]Amount) (all map[orrery.Quota]int
 	return all
 }
 
-func fromQuotas(all map[orrery.Quota]int64) (written map[string]Amount) {
+func fromQuotas(all map[access.Quota]int64) (written map[string]Amount) {
 	for quota, n := range all {
 		if written == nil {
 			written = map[string]Amount{}

@@ -11,9 +11,9 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -33,7 +33,7 @@ func TestRecordsReachClients_golden(t *testing.T) {
 		"runs without all times": api.FromRuns([]*orrerypb.Run{
 			{Id: 7, StartedNs: 1e9},
 			{Id: 8, ClosedNs: 1e9},
-			{Id: 9, State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeFailed)},
+			{Id: 9, State: uint32(execution.StateClosed), Outcome: uint32(execution.OutcomeFailed)},
 		}),
 	}
 	shown["job, empty"] = api.FromView(&orrerypb.JobView{})
@@ -42,22 +42,22 @@ func TestRecordsReachClients_golden(t *testing.T) {
 		m.SetStatus(status)
 		shown[fmt.Sprintf("member status %d", status)] = fmt.Sprint(m.Status, " ", m.StatusText)
 	}
-	for outcome := orrery.OutcomeSucceeded; outcome <= orrery.OutcomeSkipped; outcome++ {
+	for outcome := execution.OutcomeSucceeded; outcome <= execution.OutcomeSkipped; outcome++ {
 		shown["status of a job that last "+outcome.String()] = api.FromView(&orrerypb.JobView{
 			State: &orrerypb.JobState{LastOutcome: uint32(outcome)},
 		}).Status
 	}
-	for _, state := range []orrery.State{orrery.StateBackoff, orrery.StateCancelling, orrery.StateClosed} {
+	for _, state := range []execution.State{execution.StateBackoff, execution.StateCancelling, execution.StateClosed} {
 		r := full(&orrerypb.ExecutionRecord{})
 		r.State = uint32(state)
 		r.Slots[0].State = uint32(state)
-		if state == orrery.StateCancelling {
+		if state == execution.StateCancelling {
 			r.Slots[0].Attempts[0] = &orrerypb.AttemptRecord{N: 1, AssignedNs: 7e9}
 		}
 		shown["execution, "+state.String()] = api.FromExecution(r)
 	}
 	waits := full(&orrerypb.ExecutionRecord{})
-	waits.State = uint32(orrery.StateQueued)
+	waits.State = uint32(execution.StateQueued)
 	waits.Slots = nil
 	shown["execution that waits for other jobs"] = api.FromExecution(waits)
 	waits.WaitsFor = nil

@@ -7,8 +7,9 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // Amount is a whole number, or a size such as 2GB.
@@ -28,7 +29,7 @@ func (Amount) Schema(huma.Registry) *huma.Schema {
 }
 
 func (c *conversion) amount(field string, a Amount) int64 {
-	n, err := orrery.ParseAmount(string(a))
+	n, err := placement.ParseAmount(string(a))
 	if err != nil {
 		c.fail(check.OfValue(field, err))
 		return 1 // valid, so that the error is reported once
@@ -37,7 +38,7 @@ func (c *conversion) amount(field string, a Amount) int64 {
 }
 
 func (c *conversion) use(resource string, a Amount) int64 {
-	counted := resource == orrery.ResourceCPU || resource == orrery.ResourceSlots
+	counted := resource == placement.ResourceCPU || resource == placement.ResourceSlots
 	if counted && !check.IsNumber(strings.Trim(string(a), " +")) {
 		c.fail(check.Valuef("uses."+resource, "%s: expected a whole number such as 1, without a unit",
 			check.Quote(string(a))))
@@ -46,7 +47,7 @@ func (c *conversion) use(resource string, a Amount) int64 {
 	return c.amount("uses."+resource, a)
 }
 
-func fromAmount(resource string, n int64) Amount { return Amount(orrery.FormatAmount(resource, n)) }
+func fromAmount(resource string, n int64) Amount { return Amount(placement.FormatAmount(resource, n)) }
 
 // Usage says who holds a resource, and who waits for it.
 type Usage struct {
@@ -66,8 +67,8 @@ type Claim struct {
 }
 
 // StartsEverywhere reports whether a job runs on all members, and has no parallel by which they take turns.
-func StartsEverywhere(job orrery.Job, cfg orrery.ClusterConfig) bool {
-	return job.Placement(cfg).Targets == orrery.TargetsAll && job.Parallel.N == 0
+func StartsEverywhere(job job.Job, cfg job.ClusterConfig) bool {
+	return job.Placement(cfg).Targets == placement.TargetsAll && job.Parallel.N == 0
 }
 
 // SharedUseWarning is the warning for such a job that uses a resource of the cluster.

@@ -3,8 +3,8 @@ package api
 import (
 	"maps"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
@@ -14,31 +14,31 @@ type FormerRules struct {
 	Until string `json:"until" doc:"first day of the first month under the job's own rules, such as 2027-02-01"`
 }
 
-func fromFormerRules(w orrery.FormerRules) *FormerRules {
+func fromFormerRules(w schedule.FormerRules) *FormerRules {
 	if w.Rules == 0 {
 		return nil
 	}
 	return &FormerRules{Rules: int(w.Rules), Until: w.Until.String()}
 }
 
-func (c *conversion) formerRules(f *FormerRules) orrery.FormerRules {
+func (c *conversion) formerRules(f *FormerRules) schedule.FormerRules {
 	if f == nil {
-		return orrery.FormerRules{}
+		return schedule.FormerRules{}
 	}
 	if f.Rules < int(schedule.Rules6) || f.Rules > int(schedule.CurrentRules) {
 		c.fail(check.Valuef("former_rules.rules", "%d: expected 6, 7 or 8", f.Rules))
 	}
-	until, err := orrery.ParseDate(f.Until)
+	until, err := schedule.ParseDate(f.Until)
 	if err != nil || until != schedule.MonthAfter(until, 0) {
 		c.fail(check.Valuef("former_rules.until", "%q: expected the first day of a month, such as 2027-02-01", f.Until))
 	}
-	return orrery.FormerRules{Rules: orrery.Rules(f.Rules), Until: until}
+	return schedule.FormerRules{Rules: schedule.Rules(f.Rules), Until: until}
 }
 
-// Amend edits j through a callback that works on the domain type [orrery.Job]. It converts j, which need not be valid,
+// Amend edits j through a callback that works on the domain type [job.Job]. It converts j, which need not be valid,
 // calls the callback, and copies back only the fields that the callback has changed. All other fields stay exactly as
 // the user wrote them. Amend does nothing if j cannot be converted, or if the callback returns false.
-func (j *Job) Amend(cfg orrery.ClusterConfig, change func(orrery.Job) (orrery.Job, bool)) {
+func (j *Job) Amend(cfg job.ClusterConfig, change func(job.Job) (job.Job, bool)) {
 	before, errs := j.convert(cfg)
 	if errs != nil {
 		return
@@ -56,7 +56,7 @@ func (j *Job) Amend(cfg orrery.ClusterConfig, change func(orrery.Job) (orrery.Jo
 // WithExplicitDefaults returns a job with its defaults filled in, except in two fields that stay as written: the
 // executor options, which the setting "compat: dkron" would translate, and the history limit, whose default cannot be
 // expressed as a number.
-func WithExplicitDefaults(job orrery.Job, cfg orrery.ClusterConfig) Job {
+func WithExplicitDefaults(job job.Job, cfg job.ClusterConfig) Job {
 	options, history := job.ExecutorConfig, job.History
 	job = job.WithDefaults(cfg)
 	job.ExecutorConfig = options
@@ -65,7 +65,7 @@ func WithExplicitDefaults(job orrery.Job, cfg orrery.ClusterConfig) Job {
 }
 
 // WithoutOrder returns a copy of params in which each Position is 0, so that the order of declaration is forgotten.
-func WithoutOrder(params orrery.Params) orrery.Params {
+func WithoutOrder(params job.Params) job.Params {
 	params = maps.Clone(params)
 	for name, p := range params {
 		p.Position = 0

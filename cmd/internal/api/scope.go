@@ -6,8 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // labelScopeField marks a job that shows its scope in the field scope instead of its metadata, where Dkron's clients
@@ -15,7 +16,7 @@ import (
 const labelScopeField = "orrery/scope-field"
 
 // SetScope sets the scope of a job, and where the job shows it.
-func SetScope(w *orrery.Job, scope string, inMetadata bool) {
+func SetScope(w *job.Job, scope string, inMetadata bool) {
 	w.Metadata = withLabel(w.Metadata, ScopeKey, scope)
 	if !inMetadata {
 		w.Labels = withLabel(w.Labels, labelScopeField, "")
@@ -30,7 +31,7 @@ func HasScopeInMetadata(labels map[string]string) bool {
 }
 
 // scope stores the field scope in the job.
-func (c *conversion) scope(w *orrery.Job, scope string) {
+func (c *conversion) scope(w *job.Job, scope string) {
 	switch other, both := w.Metadata[ScopeKey]; {
 	case scope == "" || (both && other == scope):
 	case both:
@@ -61,8 +62,8 @@ func (j *Job) InScope() string {
 }
 
 // ToScope is like ToPause, for a scope.
-func (n Named) ToScope() (orrery.Scope, error) {
-	s := orrery.Scope{
+func (n Named) ToScope() (access.Scope, error) {
+	s := access.Scope{
 		Name:        n.Scope,
 		Description: n.Description,
 		Members:     n.Members,
@@ -70,11 +71,11 @@ func (n Named) ToScope() (orrery.Scope, error) {
 		Secrets:     n.Secrets,
 		Notify:      n.Notify,
 		OwnerEmail:  n.OwnerEmail,
-		Roles: map[orrery.Role][]string{
-			orrery.RoleAdmin: n.Admin,
-			orrery.RoleWrite: n.Write,
-			orrery.RoleRun:   n.Run,
-			orrery.RoleRead:  n.Read,
+		Roles: map[access.Role][]string{
+			access.RoleAdmin: n.Admin,
+			access.RoleWrite: n.Write,
+			access.RoleRun:   n.Run,
+			access.RoleRead:  n.Read,
 		},
 	}
 	c := conversion{}
@@ -85,7 +86,7 @@ func (n Named) ToScope() (orrery.Scope, error) {
 	if err != nil {
 		return s, err
 	}
-	s.NotifyWhen, err = orrery.ParseNews(n.NotifyWhen)
+	s.NotifyWhen, err = job.ParseNews(n.NotifyWhen)
 	if err != nil {
 		return s, check.OfValue("notify_when", err)
 	}
@@ -93,7 +94,7 @@ func (n Named) ToScope() (orrery.Scope, error) {
 }
 
 // FromScope is the inverse of [Named.ToScope].
-func FromScope(s orrery.Scope) Named {
+func FromScope(s access.Scope) Named {
 	return Named{
 		Scope:       s.Name,
 		Description: s.Description,
@@ -101,10 +102,10 @@ func FromScope(s orrery.Scope) Named {
 		RunAs:       s.RunAs,
 		Secrets:     s.Secrets,
 		Quotas:      fromQuotas(s.Quotas),
-		Admin:       s.Roles[orrery.RoleAdmin],
-		Write:       s.Roles[orrery.RoleWrite],
-		Run:         s.Roles[orrery.RoleRun],
-		Read:        s.Roles[orrery.RoleRead],
+		Admin:       s.Roles[access.RoleAdmin],
+		Write:       s.Roles[access.RoleWrite],
+		Run:         s.Roles[access.RoleRun],
+		Read:        s.Roles[access.RoleRead],
 		Pipelines:   fromPipelines(s.Pipelines),
 		ReadTokens:  s.ReadTokens,
 		Notify:      s.Notify,
@@ -114,8 +115,8 @@ func FromScope(s orrery.Scope) Named {
 }
 
 // DescribeScope says where and as whom the jobs of a scope run.
-func DescribeScope(s orrery.Scope) string {
-	if s.Name == orrery.AllScopes {
+func DescribeScope(s access.Scope) string {
+	if s.Name == access.AllScopes {
 		return "the whole cluster"
 	}
 	var tags []string
@@ -133,4 +134,4 @@ func DescribeScope(s orrery.Scope) string {
 }
 
 // ScopeKey is the metadata key that holds the scope of a job. Dkron's clients preserve metadata.
-const ScopeKey = orrery.ScopeKey
+const ScopeKey = job.ScopeKey

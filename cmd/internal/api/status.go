@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -297,7 +298,7 @@ func FromEvent(w *orrerypb.Event) Event {
 		Count:        w.GetCount(),
 		Notification: w.GetNotification(),
 		Name:         w.GetName(),
-		Date:         orrery.Date(w.GetDate()).String(),
+		Date:         schedule.Date(w.GetDate()).String(),
 		Backfill:     FormatID(w.GetBackfill()),
 	}
 	if a := w.GetAttempt(); a != nil {
@@ -305,11 +306,11 @@ func FromEvent(w *orrerypb.Event) Event {
 		e.Slot = int(a.GetSlot())
 		e.Attempt = int(a.GetN())
 	}
-	if o := orrery.Outcome(w.GetOutcome()); o != orrery.OutcomeNone {
+	if o := execution.Outcome(w.GetOutcome()); o != execution.OutcomeNone {
 		e.Outcome = o.String()
 	}
 	if e.Execution != "" {
-		e.Cause = orrery.CauseKind(w.GetCause()).String()
+		e.Cause = execution.CauseKind(w.GetCause()).String()
 	}
 	return e
 }

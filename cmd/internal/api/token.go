@@ -3,7 +3,7 @@ package api
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -54,7 +54,7 @@ func FromToken(w *orrerypb.TokenRecord) Token {
 	case w.GetProxy():
 		t.Role = RoleProxy
 	case w.GetRole() != 0:
-		t.Role = orrery.Role(w.GetRole()).String()
+		t.Role = access.Role(w.GetRole()).String()
 	}
 	if w.GetUsedNs() != 0 {
 		t.LastUsed = wire.Time(w.GetUsedNs()).UTC().Format(time.DateOnly)

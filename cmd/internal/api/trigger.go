@@ -3,8 +3,9 @@ package api
 import (
 	"maps"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // Trigger books runs of a job. It has exactly one of Call, File and the brokers.
@@ -18,18 +19,18 @@ type Trigger struct {
 	RabbitMQ Options `json:"rabbitmq,omitempty" doc:"the queue, and how to connect"`
 }
 
-func (c *conversion) triggers(all []Trigger) (w []orrery.Trigger) {
+func (c *conversion) triggers(all []Trigger) (w []job.Trigger) {
 	for _, t := range all {
-		file := Options{orrery.TriggerFile: t.File, "settle": string(t.Settle), "min_size": string(t.MinSize)}
-		var kinds []orrery.Trigger
+		file := Options{option.TriggerFile: t.File, "settle": string(t.Settle), "min_size": string(t.MinSize)}
+		var kinds []job.Trigger
 		for kind, options := range map[string]Options{
-			orrery.TriggerCall: {orrery.TriggerCall: t.Call}, orrery.TriggerFile: file,
-			orrery.ExecutorKafka: t.Kafka, orrery.ExecutorNATS: t.NATS, orrery.ExecutorRabbitMQ: t.RabbitMQ,
+			option.TriggerCall: {option.TriggerCall: t.Call}, option.TriggerFile: file,
+			option.ExecutorKafka: t.Kafka, option.ExecutorNATS: t.NATS, option.ExecutorRabbitMQ: t.RabbitMQ,
 		} {
 			options = maps.Clone(options)
 			maps.DeleteFunc(options, func(_, value string) bool { return value == "" })
 			if len(options) > 0 {
-				kinds = append(kinds, orrery.Trigger{Kind: kind, Options: options})
+				kinds = append(kinds, job.Trigger{Kind: kind, Options: options})
 			}
 		}
 		if len(kinds) != 1 {
@@ -44,18 +45,18 @@ func (c *conversion) triggers(all []Trigger) (w []orrery.Trigger) {
 	return w
 }
 
-func fromTriggers(w []orrery.Trigger) (all []Trigger) {
+func fromTriggers(w []job.Trigger) (all []Trigger) {
 	for _, t := range w {
 		of := map[string]Options{t.Kind: t.Options}
-		file := of[orrery.TriggerFile]
+		file := of[option.TriggerFile]
 		all = append(all, Trigger{
-			Call:     of[orrery.TriggerCall][orrery.TriggerCall],
-			File:     file[orrery.TriggerFile],
+			Call:     of[option.TriggerCall][option.TriggerCall],
+			File:     file[option.TriggerFile],
 			Settle:   Scalar(file["settle"]),
 			MinSize:  Scalar(file["min_size"]),
-			Kafka:    of[orrery.ExecutorKafka],
-			NATS:     of[orrery.ExecutorNATS],
-			RabbitMQ: of[orrery.ExecutorRabbitMQ],
+			Kafka:    of[option.ExecutorKafka],
+			NATS:     of[option.ExecutorNATS],
+			RabbitMQ: of[option.ExecutorRabbitMQ],
 		})
 	}
 	return all

@@ -13,8 +13,11 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // Time is an optional instant: null and "" are zero. It is encoded in RFC 3339 format in UTC, and decoded from any
@@ -66,7 +69,7 @@ func (t Time) MarshalText() ([]byte, error) {
 func (t *Time) UnmarshalJSON(data []byte) error {
 	var text *string
 	if err := json.Unmarshal(data, &text); err != nil {
-		return orrery.Invalidf("%s: expected a time such as 2027-01-31T08:00:00Z, or null", excerpt(data))
+		return check.Invalidf("%s: expected a time such as 2027-01-31T08:00:00Z, or null", excerpt(data))
 	}
 	if text == nil {
 		*t = Time{}
@@ -92,7 +95,7 @@ func (t *Time) UnmarshalText(text []byte) error {
 			return nil
 		}
 	}
-	return orrery.Invalidf("%q: expected a time such as 2027-01-31T08:00:00Z or 2027-01-31T08:00", text)
+	return check.Invalidf("%q: expected a time such as 2027-01-31T08:00:00Z or 2027-01-31T08:00", text)
 }
 
 // Schema describes the type in OpenAPI.
@@ -100,7 +103,7 @@ func (Time) Schema(huma.Registry) *huma.Schema {
 	return &huma.Schema{Type: huma.TypeString, Nullable: true, Examples: []any{"2027-01-31T08:00:00Z"}}
 }
 
-// Duration is encoded in Go's format, such as 1h30m, and decoded by [orrery.ParseDuration]. "" is 0.
+// Duration is encoded in Go's format, such as 1h30m, and decoded by [schedule.ParseDuration]. "" is 0.
 type Duration time.Duration
 
 func (d Duration) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
@@ -110,7 +113,7 @@ func (d *Duration) UnmarshalText(text []byte) error {
 		*d = 0
 		return nil
 	}
-	read, err := orrery.ParseDuration(string(text))
+	read, err := schedule.ParseDuration(string(text))
 	if err != nil {
 		return err
 	}
@@ -122,7 +125,7 @@ func (d *Duration) UnmarshalText(text []byte) error {
 func (d *Duration) UnmarshalJSON(data []byte) error {
 	var text string
 	if err := json.Unmarshal(data, &text); err != nil {
-		return orrery.Invalidf("%s: expected a duration in quotes, such as \"90s\", \"10m\" or \"1h30m\"",
+		return check.Invalidf("%s: expected a duration in quotes, such as \"90s\", \"10m\" or \"1h30m\"",
 			excerpt(data))
 	}
 	return d.UnmarshalText([]byte(text))
@@ -134,11 +137,11 @@ func (Duration) Schema(huma.Registry) *huma.Schema {
 
 var _ huma.SchemaProvider = Duration(0)
 
-// DurationOrDefault is a Duration whose zero value selects a default. An explicit 0 is [orrery.NoTime].
+// DurationOrDefault is a Duration whose zero value selects a default. An explicit 0 is [schedule.NoTime].
 type DurationOrDefault time.Duration
 
 func (d DurationOrDefault) MarshalText() ([]byte, error) {
-	if d == DurationOrDefault(orrery.NoTime) {
+	if d == DurationOrDefault(schedule.NoTime) {
 		d = 0
 	}
 	return Duration(d).MarshalText()
@@ -167,7 +170,7 @@ func (d *DurationOrDefault) UnmarshalJSON(data []byte) error {
 
 func (d *DurationOrDefault) markExplicitZero(isSet bool) {
 	if isSet && *d == 0 {
-		*d = DurationOrDefault(orrery.NoTime)
+		*d = DurationOrDefault(schedule.NoTime)
 	}
 }
 
@@ -177,7 +180,7 @@ func (DurationOrDefault) Schema(r huma.Registry) *huma.Schema { return Duration(
 type CountOrDefault int
 
 // explicitZero represents an explicit 0.
-const explicitZero CountOrDefault = orrery.NoHistory
+const explicitZero CountOrDefault = job.NoHistory
 
 // IsNone reports whether n is an explicit 0.
 func (n CountOrDefault) IsNone() bool { return n == explicitZero }
@@ -197,7 +200,7 @@ func (n CountOrDefault) MarshalJSON() ([]byte, error) {
 func (n *CountOrDefault) UnmarshalText(text []byte) error {
 	read, ok := yaml.Int(string(text))
 	if !ok || read <= int64(explicitZero) || read > math.MaxInt32 {
-		return orrery.Invalidf("%q: expected a whole number", text)
+		return check.Invalidf("%q: expected a whole number", text)
 	}
 	*n = CountOrDefault(read)
 	if read == 0 {
@@ -212,7 +215,7 @@ func (n *CountOrDefault) UnmarshalJSON(data []byte) error {
 	}
 	var number json.Number
 	if err := json.Unmarshal(data, &number); err != nil || data[0] == '"' {
-		return orrery.Invalidf("%s: expected a whole number", excerpt(data))
+		return check.Invalidf("%s: expected a whole number", excerpt(data))
 	}
 	return n.UnmarshalText(data)
 }
@@ -245,7 +248,7 @@ func (w *Words) UnmarshalJSON(data []byte) error {
 		ok = w.add(value)
 	}
 	if !ok {
-		return orrery.Invalidf("%s: expected a string or a list of strings", excerpt(data))
+		return check.Invalidf("%s: expected a string or a list of strings", excerpt(data))
 	}
 	return nil
 }
@@ -270,7 +273,7 @@ func (w *Words) add(value any) (ok bool) {
 }
 
 // Options are the options of an executor or a processor. Numbers, booleans, lists and objects are converted
-// to strings: see [orrery.OptionValue].
+// to strings: see [option.TextOf].
 type Options map[string]string
 
 func (o *Options) UnmarshalJSON(data []byte) error {
@@ -292,14 +295,14 @@ func (o *Options) UnmarshalJSON(data []byte) error {
 func (o *Options) convert(values map[string]any) error {
 	*o = make(Options, len(values))
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		text, err := orrery.OptionValue(name, values[name])
+		text, err := option.TextOf(name, values[name])
 		if err != nil {
-			return orrery.Invalidf("%s: %v", name, err)
+			return check.Invalidf("%s: %v", name, err)
 		}
 		_, isList := values[name].([]any)
 		_, hasPod := values["pod"].(map[string]any)
 		if isList && name == "command" && (values["image"] != nil || hasPod) && values["shell"] == nil {
-			if operator, _ := orrery.NeedsShell(text); strings.HasSuffix(operator, "=") {
+			if operator, _ := option.NeedsShell(text); strings.HasSuffix(operator, "=") {
 				// A container's first argument, such as if=/dev/zero, is no assignment.
 				text = strings.Replace(text, "=", `\=`, 1)
 			}
@@ -330,7 +333,7 @@ type Scalar string
 func (s *Scalar) UnmarshalJSON(data []byte) error {
 	switch data[0] {
 	case '[', '{':
-		return orrery.Invalidf("%s: expected a string, a number or a boolean", excerpt(data))
+		return check.Invalidf("%s: expected a string, a number or a boolean", excerpt(data))
 	case '"', 'n':
 		return json.Unmarshal(data, (*string)(s))
 	}

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 func TestTimeFormats(t *testing.T) {
@@ -119,7 +119,7 @@ func TestInvalidOptionTypes(t *testing.T) {
 		`{"processors": {"log": {"forward": true}, "x": "yes"}}`: `processors: found a JSON string: expected an object of strings`,
 	} {
 		_, err := definition.Decode([]byte(body), new(api.Job))
-		if orrery.CodeOf(err) != orrery.Invalid || !strings.Contains(err.Error(), want) {
+		if check.CodeOf(err) != check.Invalid || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s\ngot  %v\nwant %s", body, err, want)
 		}
 	}

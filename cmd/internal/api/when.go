@@ -3,13 +3,13 @@ package api
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // ParseWhen parses a time, which is in zone unless it has an offset, or a duration from now. It returns the zero time
 // for anything else.
 func ParseWhen(text string, now time.Time, zone *time.Location) time.Time {
-	if d, err := orrery.ParseDuration(text); err == nil && text != "" {
+	if d, err := schedule.ParseDuration(text); err == nil && text != "" {
 		return now.Add(d)
 	}
 	var at Time

@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -77,10 +78,10 @@ func FromWorker(r *orrerypb.WorkerRecord, connected bool, now time.Time) *Remote
 }
 
 // ToDomain returns what decides which jobs the worker gets. For nil, it is that of an ordinary member.
-func (w *RemoteWorker) ToDomain() orrery.Remote {
+func (w *RemoteWorker) ToDomain() placement.Remote {
 	if w == nil {
-		return orrery.Remote{}
+		return placement.Remote{}
 	}
 	// A rehearsal's file may give only tags.
-	return orrery.Remote{Admission: max(w.Admission, 1), Scope: cmp.Or(w.Scope, orrery.AllScopes), Tags: w.Tags}
+	return placement.Remote{Admission: max(w.Admission, 1), Scope: cmp.Or(w.Scope, access.AllScopes), Tags: w.Tags}
 }

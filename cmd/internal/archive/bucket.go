@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/internal/check"
 )
@@ -107,14 +106,14 @@ func Read(ctx context.Context, b Bucket, name string, limit int64) ([]byte, erro
 	case err != nil:
 		return nil, failure("read", name, err)
 	case int64(len(data)) > limit:
-		return nil, orrery.Invalidf("read %s: larger than %d bytes", name, limit)
+		return nil, check.Invalidf("read %s: larger than %d bytes", name, limit)
 	}
 	return data, nil
 }
 
 func checkName(name string) error {
 	if !fs.ValidPath(name) || strings.Contains("/"+name, "/.") || strings.ContainsAny(name, "\\\x00") {
-		return orrery.Invalidf("invalid name in the archive: %s", check.Quote(name))
+		return check.Invalidf("invalid name in the archive: %s", check.Quote(name))
 	}
 	return nil
 }
@@ -125,22 +124,22 @@ func checkFolder(folder string) error {
 	case folder == "":
 		return nil
 	case !ok:
-		return orrery.Invalidf("invalid folder in the archive: %s: expected a slash at its end", check.Quote(folder))
+		return check.Invalidf("invalid folder in the archive: %s: expected a slash at its end", check.Quote(folder))
 	}
 	return checkName(name)
 }
 
 // failure returns an error of the storage as one of ours, unless it is one.
 func failure(verb, what string, err error) error {
-	switch _, ours := errors.AsType[*orrery.Error](err); {
+	switch _, ours := errors.AsType[*check.Error](err); {
 	case ours:
 		return err
 	case errors.Is(err, context.DeadlineExceeded):
-		return orrery.Errorf(orrery.Unavailable, "%s %s: no answer in time", verb, what)
+		return check.Errorf(check.Unavailable, "%s %s: no answer in time", verb, what)
 	}
-	return orrery.Errorf(orrery.Unavailable, "%s %s: %v", verb, what, err)
+	return check.Errorf(check.Unavailable, "%s %s: %v", verb, what, err)
 }
 
-func missing(what string) error { return orrery.Errorf(orrery.NotFound, "%s does not exist", what) }
+func missing(what string) error { return check.Errorf(check.NotFound, "%s does not exist", what) }
 
 var errTooMany = errors.New("too many entries")

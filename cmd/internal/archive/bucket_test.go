@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive/archivetest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 func open(t testing.TB, l archive.Location) archive.Bucket {
@@ -37,10 +37,10 @@ func put(t testing.TB, b archive.Bucket, name, text string) {
 	}
 }
 
-func wantError(t *testing.T, err error, code orrery.Code, text string) {
+func wantError(t *testing.T, err error, code check.Code, text string) {
 	t.Helper()
-	if orrery.CodeOf(err) != code || !strings.Contains(err.Error(), text) {
-		t.Errorf("got %v (%s), want %s with %q", err, orrery.CodeOf(err), code, text)
+	if check.CodeOf(err) != code || !strings.Contains(err.Error(), text) {
+		t.Errorf("got %v (%s), want %s with %q", err, check.CodeOf(err), code, text)
 	}
 }
 
@@ -73,11 +73,11 @@ func conform(t *testing.T, all archive.Bucket) {
 		}
 	}
 	_, err := archive.Read(ctx, b, odd, 5)
-	wantError(t, err, orrery.Invalid, "larger than 5 bytes")
+	wantError(t, err, check.Invalid, "larger than 5 bytes")
 	_, err = b.Get(ctx, "a/none")
-	wantError(t, err, orrery.NotFound, "c1/a/none does not exist")
+	wantError(t, err, check.NotFound, "c1/a/none does not exist")
 	for _, name := range []string{"", "../x", "a//b", "/a", "a/.part"} {
-		wantError(t, b.Put(ctx, name, strings.NewReader("")), orrery.Invalid, "invalid name")
+		wantError(t, b.Put(ctx, name, strings.NewReader("")), check.Invalid, "invalid name")
 	}
 	written, err := archive.Check(ctx, b, "s1")
 	if same, _ := archive.Shares(ctx, b, "s1", written); err != nil || !same {
@@ -111,16 +111,16 @@ func TestCheckGivesTheCause(t *testing.T) {
 		"is not a folder":               {URL: "file://" + file},
 	} {
 		_, err := archive.Check(t.Context(), open(t, l), "s1")
-		wantError(t, err, orrery.Unavailable, cause)
+		wantError(t, err, check.Unavailable, cause)
 	}
 }
 
 func TestAFolderThatIsGoneIsNotEmpty(t *testing.T) {
 	b := openFolder(t, filepath.Join(t.TempDir(), "unmounted"))
 	_, err := b.Get(t.Context(), "a")
-	wantError(t, err, orrery.Unavailable, "mount it")
+	wantError(t, err, check.Unavailable, "mount it")
 	_, err = b.List(t.Context(), "runs/")
-	wantError(t, err, orrery.Unavailable, "mount it")
+	wantError(t, err, check.Unavailable, "mount it")
 }
 
 func TestCallsToAHangingServerEndWithTheirContext(t *testing.T) {
@@ -132,7 +132,7 @@ func TestCallsToAHangingServerEndWithTheirContext(t *testing.T) {
 		func(ctx context.Context) error { _, err := s.Bucket.List(ctx, ""); return err },
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
-		wantError(t, call(ctx), orrery.Unavailable, "no answer in time")
+		wantError(t, call(ctx), check.Unavailable, "no answer in time")
 		cancel()
 	}
 	s.Resume()
@@ -160,7 +160,7 @@ func TestALocationIsValidated(t *testing.T) {
 		"expected at most 512":                {URL: "s3://bucket/" + strings.Repeat("a", 512)},
 	} {
 		err := l.Validate()
-		wantError(t, err, orrery.Invalid, want)
+		wantError(t, err, check.Invalid, want)
 		if err != nil && strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%v repeats the password", err)
 		}

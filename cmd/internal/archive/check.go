@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // checksFolder holds the test objects of the servers.
@@ -23,12 +23,12 @@ func Check(ctx context.Context, b Bucket, name string) (written string, _ error)
 	case err != nil:
 		return "", err
 	case !same:
-		return "", orrery.Errorf(orrery.Unavailable, "the test object %s was accepted, but cannot be read back",
+		return "", check.Errorf(check.Unavailable, "the test object %s was accepted, but cannot be read back",
 			checksFolder+name)
 	}
 	all, err := b.List(ctx, checksFolder)
 	if err == nil && !slices.ContainsFunc(all, func(o Object) bool { return o.Name == name }) {
-		err = orrery.Errorf(orrery.Unavailable, "the test object %s was written, but is not listed",
+		err = check.Errorf(check.Unavailable, "the test object %s was written, but is not listed",
 			checksFolder+name)
 	}
 	return written, err
@@ -38,7 +38,7 @@ func Check(ctx context.Context, b Bucket, name string) (written string, _ error)
 // server writes elsewhere: a folder of the same name on another disk, for example.
 func Shares(ctx context.Context, b Bucket, name, written string) (bool, error) {
 	data, err := Read(ctx, b, checksFolder+name, int64(len(written)))
-	if code := orrery.CodeOf(err); code == orrery.NotFound || code == orrery.Invalid {
+	if code := check.CodeOf(err); code == check.NotFound || code == check.Invalid {
 		return false, nil
 	}
 	return err == nil && string(data) == written, err

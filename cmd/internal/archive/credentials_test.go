@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // setCredentials leaves only the given AWS variables, as NAME=VALUE, for the test. Unless they say otherwise, there is
@@ -68,11 +68,11 @@ func TestCredentialsComeFromVariablesFilesOrARole(t *testing.T) {
 			t.Errorf("%s: %v, signed by %v", key, err, signed.Load())
 		}
 	}
-	wantError(t, putWith("AWS_PROFILE=a"), orrery.Unavailable, `no credentials: the AWS files have no profile "a"`)
-	wantError(t, putWith(), orrery.Unavailable, "no credentials: set AWS_ACCESS_KEY_ID")
+	wantError(t, putWith("AWS_PROFILE=a"), check.Unavailable, `no credentials: the AWS files have no profile "a"`)
+	wantError(t, putWith(), check.Unavailable, "no credentials: set AWS_ACCESS_KEY_ID")
 	wantError(t,
 		putWith("AWS_CONTAINER_CREDENTIALS_FULL_URI="+mock.URL+"/none"),
-		orrery.Unavailable,
+		check.Unavailable,
 		"asking for a role: 404",
 	)
 }

@@ -17,8 +17,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/durable"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // folder is a Bucket in a directory. The directory itself is never created: a missing one is a typo, or a
@@ -334,7 +334,7 @@ func (f *folder) List(ctx context.Context, folder string) ([]Object, error) {
 
 func (f *folder) entries(name string) (found []Object, _ error) {
 	dir, err := f.open(name)
-	if orrery.CodeOf(err) == orrery.NotFound {
+	if check.CodeOf(err) == check.NotFound {
 		return nil, nil
 	} else if err != nil {
 		return nil, err

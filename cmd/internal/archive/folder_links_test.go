@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -64,7 +64,7 @@ func TestABrokenLinkIsNamedAndHidesNothingElse(t *testing.T) {
 			h.add(b, marchAt(2, 0))
 			h.want(archive.NewReader(b), everything, h.idsWithout(1), link+" "+brokenLink)
 			h.want(archive.NewReader(b), archive.Query{Limit: 9, From: marchAt(1, 0)}, h.idsWithout(1))
-			wantError(t, b.Put(t.Context(), h.files[0], strings.NewReader("x")), orrery.Unavailable, brokenLink)
+			wantError(t, b.Put(t.Context(), h.files[0], strings.NewReader("x")), check.Unavailable, brokenLink)
 			if last, err := archive.LastFile(t.Context(), b); last != h.last() {
 				t.Errorf("the last file is %q: %v", last, err)
 			}
@@ -83,7 +83,7 @@ func TestARebuildNoticesThatTheLatestFilesAreBehindABrokenLink(t *testing.T) {
 			t.Errorf("without %s: %q", link, said)
 		}
 		_, err := archive.TakeSurvey(t.Context(), b, archive.Trace{})
-		wantError(t, err, orrery.Unavailable, brokenLink)
+		wantError(t, err, check.Unavailable, brokenLink)
 	}
 }
 
@@ -96,5 +96,5 @@ func TestOutputBehindABrokenLinkIsNotTakenForAbsent(t *testing.T) {
 		t.Errorf("got %v and %v", listed, err)
 	}
 	_, err := b.Walk(t.Context(), "output/s1/", "0")
-	wantError(t, err, orrery.Unavailable, brokenLink)
+	wantError(t, err, check.Unavailable, brokenLink)
 }

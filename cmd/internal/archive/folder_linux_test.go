@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 func TestAFullFolderIsRefused(t *testing.T) {
@@ -24,7 +24,7 @@ func TestAFullFolderIsRefused(t *testing.T) {
 	b := openFolder(t, dir)
 	put(t, b, "ballast", "takes the only page")
 	_, err := archive.Check(t.Context(), b, "s1")
-	wantError(t, err, orrery.Unavailable, "checks/s1: no space left on device")
+	wantError(t, err, check.Unavailable, "checks/s1: no space left on device")
 	if left, _ := os.ReadDir(filepath.Join(dir, "checks")); len(left) > 0 {
 		t.Errorf("%v was left behind", left)
 	}
@@ -49,7 +49,7 @@ func TestCallsToAHangingFolderEndWithTheirContext(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
 	_, err := openFolder(t, filepath.Dir(pipe)).Get(ctx, "a")
-	wantError(t, err, orrery.Unavailable, "no answer in time")
+	wantError(t, err, check.Unavailable, "no answer in time")
 	if other, err := os.OpenFile(pipe, os.O_RDWR, 0); err == nil { // ends the call
 		other.Close()
 	}

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -22,7 +22,7 @@ type formerArchive struct {
 	executions, audit uint64 // the highest ids
 	marks             archive.Marks
 	gaps              []string // of executions
-	packed            map[orrery.AttemptID]string
+	packed            map[execution.AttemptID]string
 }
 
 // formerArchives are in testdata, each under the commit of the release that wrote it.
@@ -34,7 +34,7 @@ var formerArchives = map[string]formerArchive{
 		version: 8, executions: 9, audit: 14,
 		marks: archive.Marks{{ID: "KJGQ66IN", Writer: "KJGQ66IN", Term: 1}},
 		gaps:  []string{"no_history: 1 of ping"},
-		packed: map[orrery.AttemptID]string{
+		packed: map[execution.AttemptID]string{
 			{Execution: 8, N: 1}:          "no rows\norrery: exit status 3\n",
 			{Execution: 9, Slot: 0, N: 1}: "part a\n",
 			{Execution: 9, Slot: 1, N: 1}: "part b\n",
@@ -100,7 +100,7 @@ func (f formerArchive) checkRows(t *testing.T, b archive.Bucket) {
 
 func (f formerArchive) checkOutput(t *testing.T, b archive.Bucket) {
 	reader := offload.NewReader(t.TempDir(), b)
-	check := func(attempt orrery.AttemptID, want string) {
+	check := func(attempt execution.AttemptID, want string) {
 		output, err := reader.Open(t.Context(), offload.Origin{Member: "s1"}, attempt, offload.Period{}, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -117,7 +117,7 @@ func (f formerArchive) checkOutput(t *testing.T, b archive.Bucket) {
 	for n := range 3000 {
 		fmt.Fprintln(&numbers, n+1)
 	}
-	check(orrery.AttemptID{Execution: 7, N: 1}, numbers.String())
+	check(execution.AttemptID{Execution: 7, N: 1}, numbers.String())
 	for attempt, want := range f.packed {
 		check(attempt, want)
 	}

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -98,12 +98,12 @@ func (g *Guard) Put(ctx context.Context, name string, body io.ReadSeeker) error 
 func (g *Guard) Create(ctx context.Context, name string, body io.ReadSeeker) error {
 	return g.use(ctx, trustFor, func(b Bucket, _ Identity) error {
 		switch same, err := hasContent(ctx, b, name, body); {
-		case same, orrery.CodeOf(err) == orrery.NotFound:
+		case same, check.CodeOf(err) == check.NotFound:
 			return b.Put(ctx, name, body)
 		case err != nil && !IsRefused(err):
 			return err
 		}
-		return orrery.Errorf(orrery.Conflict, "%s exists with other content", name)
+		return check.Errorf(check.Conflict, "%s exists with other content", name)
 	})
 }
 
@@ -132,7 +132,7 @@ func (g *Guard) open(ctx context.Context, get func(Bucket) (io.ReadCloser, error
 		body, err = get(b)
 		return err
 	})
-	if orrery.CodeOf(err) == orrery.NotFound {
+	if check.CodeOf(err) == check.NotFound {
 		return nil, cmp.Or(g.confirm(ctx, trustAbsenceFor), err)
 	}
 	return body, err
@@ -211,13 +211,13 @@ func (g *Guard) check(ctx context.Context, b Bucket) (Identity, error) {
 		marks, err = g.markIfOurs(ctx, b, own)
 	}
 	if err != nil { // about the whole storage, not about the object that the caller wants
-		return Identity{}, orrery.Errorf(orrery.Unavailable, "%v", err)
+		return Identity{}, check.Errorf(check.Unavailable, "%v", err)
 	}
 	return marks.admit(own, g.at.URL)
 }
 
 // ErrNoCluster says that a server has just started, and cannot tell whose archive is its own.
-var ErrNoCluster error = orrery.Errorf(orrery.Unavailable, "the server does not know the id of its cluster yet")
+var ErrNoCluster error = check.Errorf(check.Unavailable, "the server does not know the id of its cluster yet")
 
 // markIfOurs gives an identity to a storage that has none, if the state recognizes it. It returns the marks afterwards.
 func (g *Guard) markIfOurs(ctx context.Context, b Bucket, own Identity) (Marks, error) {
@@ -230,7 +230,7 @@ func (g *Guard) markIfOurs(ctx context.Context, b Bucket, own Identity) (Marks, 
 		return s.Marks, err
 	}
 	if !s.HasLatest && !s.Idle {
-		return nil, Unmarked(orrery.Unavailable, g.at.URL, s, TraceOf(state))
+		return nil, Unmarked(check.Unavailable, g.at.URL, s, TraceOf(state))
 	}
 	if g.own == (Identity{}) && g.IsFolder() {
 		if was, err := wasSet(ctx, b); !was {

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive/archivetest"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -117,7 +117,7 @@ func TestTheLoserOfTwoClaimsWithdraws(t *testing.T) {
 	b := archivetest.Start(t).Bucket
 	g := claimed(t, b)
 	err := archive.Claim(t.Context(), b, archive.Identity{ID: "B", Writer: "B", Term: 2}, nil)
-	if orrery.CodeOf(err) != orrery.Conflict {
+	if check.CodeOf(err) != check.Conflict {
 		t.Errorf("the second claim: %v", err)
 	}
 	_, err = g.Verify(t.Context())

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -98,32 +98,32 @@ func (m Marks) admit(own Identity, url string) (Identity, error) {
 	}
 	switch {
 	case len(current) == 0:
-		return Identity{}, Unmarked(orrery.Unavailable, url, Survey{}, Trace{})
+		return Identity{}, Unmarked(check.Unavailable, url, Survey{}, Trace{})
 	case current[0].ID != own.ID:
-		return Identity{}, orrery.Errorf(orrery.Unavailable,
+		return Identity{}, check.Errorf(check.Unavailable,
 			"%s is not this cluster's archive, but that of cluster %s: check the mount or the endpoint, "+
 				"or give orrery archive set another address", url, current[0].Writer)
 	case current[0].Term < own.Term:
-		return Identity{}, orrery.Errorf(orrery.Unavailable,
+		return Identity{}, check.Errorf(check.Unavailable,
 			"%s is an outdated copy of this cluster's archive: check the mount or the endpoint; "+
 				"to continue in this copy, repeat orrery archive set with --take-over", url)
 	}
-	return Identity{}, TakenOver(orrery.Unavailable, url, current[0].Writer)
+	return Identity{}, TakenOver(check.Unavailable, url, current[0].Writer)
 }
 
 // Unmarked returns the error for a storage that should have the cluster's archive, and shows no identity. found is its
 // survey for the trace t, or zero.
-func Unmarked(code orrery.Code, url string, found Survey, t Trace) error {
+func Unmarked(code check.Code, url string, found Survey, t Trace) error {
 	if found.HasHistory && !found.HasLatest && !t.WrittenAt.IsZero() {
 		advice := "check the bucket, or copy the missing files into it"
 		if strings.HasPrefix(url, "file:") {
 			advice = "mount the share; if it is mounted, files may have been written while it was not: " +
 				"copy all that is below the mount point on each server into it"
 		}
-		return orrery.Errorf(code, "%s has no identity, and lacks this cluster's latest file (%s): %s; "+
+		return check.Errorf(code, "%s has no identity, and lacks this cluster's latest file (%s): %s; "+
 			"if that file is lost, repeat orrery archive set with --take-over", url, t.describe(), advice)
 	}
-	return orrery.Errorf(code, "%s is not this cluster's archive, as it has no identity: mount the share, "+
+	return check.Errorf(code, "%s is not this cluster's archive, as it has no identity: mount the share, "+
 		"or check the bucket; if the archive is lost, repeat orrery archive set with --take-over", url)
 }
 
@@ -139,8 +139,8 @@ func (t Trace) describe() string {
 }
 
 // TakenOver returns the error for an archive that another cluster continues.
-func TakenOver(code orrery.Code, url, writer string) error {
-	return orrery.Errorf(code, "cluster %s has taken over %s, so this cluster no longer uses it: "+
+func TakenOver(code check.Code, url, writer string) error {
+	return check.Errorf(code, "cluster %s has taken over %s, so this cluster no longer uses it: "+
 		"to take it back, repeat orrery archive set with --take-over; otherwise set another address", writer, url)
 }
 
@@ -158,7 +158,7 @@ func Claim(ctx context.Context, b Bucket, as Identity, seen Marks) error {
 	if err := putMark(ctx, b, as.mark()+withdrawnSuffix, time.Now()); err != nil {
 		return err
 	}
-	return orrery.Errorf(orrery.Conflict, "cluster %s was given this address at the same time: each needs its own",
+	return check.Errorf(check.Conflict, "cluster %s was given this address at the same time: each needs its own",
 		marks[rival].Writer)
 }
 

@@ -15,9 +15,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive/archivetest"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/gap"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -193,7 +193,7 @@ func TestADayHasOneGapForAJobWithoutHistory(t *testing.T) {
 type unwalkable struct{ archive.Bucket }
 
 func (unwalkable) Walk(context.Context, string, string) ([]archive.Object, error) {
-	return nil, orrery.Errorf(orrery.Unavailable, "the server is of an older release")
+	return nil, check.Errorf(check.Unavailable, "the server is of an older release")
 }
 
 func TestAMonthIsListedWholeInAnyWay(t *testing.T) {

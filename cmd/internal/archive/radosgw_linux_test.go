@@ -17,10 +17,10 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // cephConfig is a cluster of one monitor and one disk in memory, on loopback and with as few placement
@@ -188,6 +188,6 @@ func TestRadosgwIsABucket_long(t *testing.T) {
 		"the bucket does not exist":   {"owner", "owner-secret", "other"},
 	} {
 		_, err := archive.Check(t.Context(), as(c[0], c[1], c[2]), "s1")
-		wantError(t, err, orrery.Unavailable, cause)
+		wantError(t, err, check.Unavailable, cause)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // Reader searches the files of one archive, and caches what it has read. It is safe for concurrent use.
@@ -193,7 +193,7 @@ func (p *pass) readFile(ctx context.Context, name string, f *fileEntry) error {
 	switch {
 	case IsAway(err):
 		return err
-	case orrery.CodeOf(err) == orrery.NotFound:
+	case check.CodeOf(err) == check.NotFound:
 		miss(nil)
 	case err != nil:
 		miss(unreadable(name, err))

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"io"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 type refusal struct{ error }
@@ -25,7 +25,7 @@ func IsRefused(err error) bool {
 }
 
 // IsAway reports whether an error of a [Bucket] is about the storage as a whole.
-func IsAway(err error) bool { return orrery.CodeOf(err) == orrery.Unavailable && !IsRefused(err) }
+func IsAway(err error) bool { return check.CodeOf(err) == check.Unavailable && !IsRefused(err) }
 
 // ifAway returns an error if [IsAway] is true of it, or else nil.
 func ifAway(err error) error {
@@ -47,7 +47,7 @@ func unlessStored(ctx context.Context, b Bucket, name string, body io.ReadSeeker
 	case err != nil:
 		return putErr
 	}
-	return Refused(orrery.Errorf(orrery.Conflict, "%v; it exists with other content, and cannot be replaced", putErr))
+	return Refused(check.Errorf(check.Conflict, "%v; it exists with other content, and cannot be replaced", putErr))
 }
 
 // hasContent reports whether an object equals body. The errors are those of [Bucket].

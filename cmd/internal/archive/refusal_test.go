@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive/archivetest"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -16,7 +16,7 @@ import (
 func writesOnce(t *testing.T, b archive.Bucket) {
 	put(t, b, "once", "first")
 	put(t, b, "once", "first")
-	wantError(t, b.Put(t.Context(), "once", strings.NewReader("other")), orrery.Conflict, "exists with other content")
+	wantError(t, b.Put(t.Context(), "once", strings.NewReader("other")), check.Conflict, "exists with other content")
 	for _, unlinked := range []bool{false, true} {
 		b := archive.Below(b, fmt.Sprint(unlinked))
 		for range 2 {
@@ -50,7 +50,7 @@ func TestAFileMayBeStoredInAnotherEncoding(t *testing.T) {
 	write(t, s.Bucket, row)
 	newHistory(t).want(archive.NewReader(s.Bucket), everything, []uint64{1})
 	err := archive.WriteRows(t.Context(), s.Bucket, name, []*orrerypb.ArchiveRow{ended(1, 2, "a", march, march, "")})
-	wantError(t, err, orrery.Conflict, "exists with other content")
+	wantError(t, err, check.Conflict, "exists with other content")
 }
 
 func TestOneRefusedObjectStopsNeitherReadsNorWrites(t *testing.T) {
@@ -91,14 +91,14 @@ func TestABucketIsReachedByItsHostName(t *testing.T) {
 	}
 	conform(t, by("virtual"))
 	_, err := by("path").List(t.Context(), "")
-	wantError(t, err, orrery.Unavailable, "set the addressing to virtual")
+	wantError(t, err, check.Unavailable, "set the addressing to virtual")
 }
 
 func TestWritesAskForTheEncryptionOfTheLocation(t *testing.T) {
 	for _, c := range []struct{ sse, key string }{{"AES256", ""}, {"aws:kms", ""}, {"aws:kms", "alias/orrery"}} {
 		s := archivetest.Start(t)
 		s.DemandEncryption(c.sse, c.key)
-		wantError(t, s.Bucket.Put(t.Context(), "a", strings.NewReader("a")), orrery.Unavailable, "check --sse")
+		wantError(t, s.Bucket.Put(t.Context(), "a", strings.NewReader("a")), check.Unavailable, "check --sse")
 		l := s.Location
 		l.SSE, l.SSEKMSKeyID = c.sse, c.key
 		conform(t, open(t, l))
@@ -111,7 +111,7 @@ func TestARefusalKeepsTheReasonOfTheServer(t *testing.T) {
 	l := s.Location
 	l.SSE = "aws:kms"
 	err := open(t, l).Put(t.Context(), "a", strings.NewReader("a"))
-	wantError(t, err, orrery.Unavailable, "not authorized to perform: kms:GenerateDataKey")
+	wantError(t, err, check.Unavailable, "not authorized to perform: kms:GenerateDataKey")
 	if strings.Contains(err.Error(), "s3:PutObject") {
 		t.Errorf("it blames another right: %v", err)
 	}
@@ -124,6 +124,6 @@ func TestAnInvalidEncryptionIsRefused(t *testing.T) {
 		"alias or ARN":               {URL: "s3://history", SSE: "aws:kms", SSEKMSKeyID: "k\n"},
 		"a folder has none":          {URL: "file:///mnt", SSE: "AES256"},
 	} {
-		wantError(t, l.Validate(), orrery.Invalid, want)
+		wantError(t, l.Validate(), check.Invalid, want)
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 const (
@@ -80,7 +80,7 @@ func (b *relay) List(ctx context.Context, folder string) ([]Object, error) {
 func (b *relay) Walk(ctx context.Context, folder, after string) ([]Object, error) {
 	listed, err := b.list(ctx, folder, after)
 	if slices.ContainsFunc(listed, func(o Object) bool { return o.Name <= after || strings.HasSuffix(o.Name, "/") }) {
-		return nil, orrery.Errorf(orrery.Unavailable, "search %s: the server is of an older release", folder)
+		return nil, check.Errorf(check.Unavailable, "search %s: the server is of an older release", folder)
 	}
 	return listed, err
 }
@@ -104,7 +104,7 @@ func (b *relay) list(ctx context.Context, folder, after string) (listed []Object
 // waited for only once.
 func (b *relay) do(ctx context.Context, q relayed) (body io.ReadCloser, err error) {
 	began := time.Now()
-	err = orrery.Errorf(orrery.Unavailable, "no server is alive")
+	err = check.Errorf(check.Unavailable, "no server is alive")
 	for _, server := range b.servers() {
 		if server == b.cfg.Self {
 			body, err = b.cfg.Local.do(ctx, q)
@@ -114,7 +114,7 @@ func (b *relay) do(ctx context.Context, q relayed) (body io.ReadCloser, err erro
 			}
 			body, err = whileMoving(ctx, q.timeout()+relayMargin, ask)
 		}
-		if orrery.CodeOf(err) != orrery.Unavailable || errors.Is(err, ErrNoArchive) {
+		if check.CodeOf(err) != check.Unavailable || errors.Is(err, ErrNoArchive) {
 			b.answered.Store(server)
 			break
 		}
@@ -169,18 +169,18 @@ func (b *relay) ask(ctx context.Context, server string, q relayed, moved func())
 	cause, _ := io.ReadAll(io.LimitReader(response.Body, maxCause)) // a part of it will do
 	cause = bytes.TrimSpace(cause)
 	if response.StatusCode == statusRefused {
-		return nil, Refused(orrery.Errorf(orrery.Unavailable, "%s", cause))
+		return nil, Refused(check.Errorf(check.Unavailable, "%s", cause))
 	}
 	for code, status := range relayStatus {
 		if status == response.StatusCode {
-			return nil, orrery.Errorf(code, "%s", cause)
+			return nil, check.Errorf(code, "%s", cause)
 		}
 	}
 	return nil, serverFailure(server, errors.New(string(cause)))
 }
 
 func serverFailure(server string, err error) error {
-	return orrery.Errorf(orrery.Unavailable, "server %s: %v", server, err)
+	return check.Errorf(check.Unavailable, "server %s: %v", server, err)
 }
 
 // relayedBody marks errors of the connection, so that readers do not take them for damage.

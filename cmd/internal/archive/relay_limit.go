@@ -6,7 +6,7 @@ import (
 
 	weighted "golang.org/x/sync/semaphore"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 const (
@@ -22,7 +22,7 @@ const (
 	maxQueued = 8
 )
 
-var errBusy = orrery.Errorf(orrery.Unavailable, "too many writes to the archive at once")
+var errBusy = check.Errorf(check.Unavailable, "too many writes to the archive at once")
 
 // writeLimiter lets each caller proceed with one request, so that a slow one does not hold up the others.
 type writeLimiter struct {

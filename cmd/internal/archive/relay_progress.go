@@ -5,7 +5,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // A line may be slow, so the transfer of an object is given up when it stands still, and not when it takes long.
@@ -52,7 +52,7 @@ func whileMoving(
 ) (io.ReadCloser, error) {
 	return within(ctx, maxTransfer, func(ctx context.Context) (io.ReadCloser, error) {
 		ctx, cancel := context.WithCancelCause(ctx)
-		stalled := orrery.Errorf(orrery.Unavailable, "no progress for %v", timeout)
+		stalled := check.Errorf(check.Unavailable, "no progress for %v", timeout)
 		timer := time.AfterFunc(timeout, func() { cancel(stalled) })
 		context.AfterFunc(ctx, func() { timer.Stop() })
 		moved := func() { timer.Reset(timeout) }

@@ -12,9 +12,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // sink is a bucket that forgets what it gets, and whose objects are 4 MiB of zeros.
@@ -81,18 +81,18 @@ func overLine(t *testing.T, s *archive.RelayServer, caller string, perKiB time.D
 func TestATransferLastsWhileItMoves(t *testing.T) {
 	for name, c := range map[string]struct {
 		perKiB time.Duration
-		want   orrery.Code
+		want   check.Code
 		within time.Duration
 	}{
 		"512 kbit/s":   {16 * time.Millisecond, "", 70 * time.Second},
 		"64 kbit/s":    {128 * time.Millisecond, "", 10 * time.Minute},
-		"a trickle":    {time.Second, orrery.Unavailable, 16 * time.Minute},
-		"a standstill": {5 * time.Second, orrery.Unavailable, 2 * time.Minute},
+		"a trickle":    {time.Second, check.Unavailable, 16 * time.Minute},
+		"a standstill": {5 * time.Second, check.Unavailable, 2 * time.Minute},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b, began := overLine(t, relayServer(&sink{}), "w1", c.perKiB), time.Now()
 			check := func(verb string, err error) {
-				if orrery.CodeOf(err) != c.want || time.Since(began) > c.within {
+				if check.CodeOf(err) != c.want || time.Since(began) > c.within {
 					t.Errorf("%s: %s: %v after %v", name, verb, err, time.Since(began))
 				}
 				began = time.Now()

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 const (
@@ -65,7 +65,7 @@ func (q *Quota) charge(caller string, size int) error {
 		q.log.Warn("a remote worker has reached remote-output-per-day: raise that if its jobs print so much, "+
 			"or else remove the worker", "member", caller, "bytes", q.perDay)
 	}
-	return orrery.Errorf(orrery.Forbidden,
+	return check.Errorf(check.Forbidden,
 		"%s has reached its limit of %d MiB of output a day: print less, or raise remote-output-per-day on the servers",
 		caller, q.perDay>>20)
 }

@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 func TestAnUntrustedWriterHasAQuota(t *testing.T) {
@@ -34,9 +34,9 @@ func TestAnUntrustedWriterHasAQuota(t *testing.T) {
 			}
 			return last
 		}
-		wantError(t, flood("w1", 32<<10, 0), orrery.Unavailable, "away")
+		wantError(t, flood("w1", 32<<10, 0), check.Unavailable, "away")
 		storage.err = nil
-		wantError(t, flood("w1", 32<<10, 32), orrery.Forbidden, "raise remote-output-per-day")
+		wantError(t, flood("w1", 32<<10, 32), check.Forbidden, "raise remote-output-per-day")
 		if strings.Count(log.String(), "member=w1") != 1 {
 			t.Errorf("want one line in the log:\n%s", &log)
 		}

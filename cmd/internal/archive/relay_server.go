@@ -13,7 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
@@ -23,15 +22,15 @@ import (
 const RelayPath = "/archive"
 
 // ErrNoArchive says that the cluster has no archive.
-var ErrNoArchive error = orrery.Errorf(orrery.Unavailable, "the cluster has no archive")
+var ErrNoArchive error = check.Errorf(check.Unavailable, "the cluster has no archive")
 
 // relayStatus has the status of each error that a member must recognize. Others are 503, and 404 means
 // an older release.
-var relayStatus = map[orrery.Code]int{
-	orrery.NotFound:  http.StatusGone,
-	orrery.Invalid:   http.StatusUnprocessableEntity,
-	orrery.Forbidden: http.StatusForbidden,
-	orrery.Conflict:  http.StatusPreconditionFailed,
+var relayStatus = map[check.Code]int{
+	check.NotFound:  http.StatusGone,
+	check.Invalid:   http.StatusUnprocessableEntity,
+	check.Forbidden: http.StatusForbidden,
+	check.Conflict:  http.StatusPreconditionFailed,
 }
 
 // statusNoArchive stands for [ErrNoArchive], and statusRefused for [IsRefused].
@@ -95,9 +94,9 @@ func (s *RelayServer) Serve(w http.ResponseWriter, r *http.Request, p Policy) {
 	case errors.Is(err, ErrNoArchive):
 		http.Error(w, err.Error(), statusNoArchive)
 	case IsRefused(err):
-		http.Error(w, err.Error(), cmp.Or(relayStatus[orrery.CodeOf(err)], statusRefused))
+		http.Error(w, err.Error(), cmp.Or(relayStatus[check.CodeOf(err)], statusRefused))
 	case err != nil:
-		http.Error(w, err.Error(), cmp.Or(relayStatus[orrery.CodeOf(err)], http.StatusServiceUnavailable))
+		http.Error(w, err.Error(), cmp.Or(relayStatus[check.CodeOf(err)], http.StatusServiceUnavailable))
 	}
 }
 
@@ -106,7 +105,7 @@ func (s *RelayServer) serveRead(w http.ResponseWriter, r *http.Request, p Policy
 	q := relayed{method: http.MethodGet, name: query.Get("name"), after: query.Get("after")}
 	if !slices.ContainsFunc(p.Reads, func(folder string) bool { return strings.HasPrefix(q.name, folder) }) {
 		// The bucket refuses names with ..
-		return orrery.Errorf(orrery.Forbidden, "this member may not read %s", check.Quote(q.name))
+		return check.Errorf(check.Forbidden, "this member may not read %s", check.Quote(q.name))
 	}
 	q.offset, _ = strconv.ParseInt(query.Get("offset"), 10, 64) // absent is 0, as in the following
 	q.length, _ = strconv.ParseInt(query.Get("length"), 10, 64)
@@ -125,9 +124,9 @@ func (s *RelayServer) serveWrite(w http.ResponseWriter, r *http.Request, p Polic
 	q := relayed{method: http.MethodPut, name: r.URL.Query().Get("name")}
 	switch {
 	case p.Accept == nil:
-		return orrery.Errorf(orrery.Forbidden, "this member may not write")
+		return check.Errorf(check.Forbidden, "this member may not write")
 	case r.ContentLength < 0 || r.ContentLength > p.MaxSize:
-		return orrery.Invalidf("write %s: expected a length of at most %d bytes", check.Quote(q.name), p.MaxSize)
+		return check.Invalidf("write %s: expected a length of at most %d bytes", check.Quote(q.name), p.MaxSize)
 	}
 	if p.Untrusted != "" {
 		done, err := s.limiter.receive(r.Context(), p.Untrusted, r.ContentLength)
@@ -191,7 +190,7 @@ func (s *RelayServer) do(ctx context.Context, q relayed) (io.ReadCloser, error) 
 	return whileMoving(ctx, q.timeout(), func(ctx context.Context, _ func()) (io.ReadCloser, error) {
 		body, err := s.open(ctx, q)
 		if err != nil && ctx.Err() != nil {
-			err = orrery.Errorf(orrery.Unavailable, "read %s: %v", q.name, context.Cause(ctx))
+			err = check.Errorf(check.Unavailable, "read %s: %v", q.name, context.Cause(ctx))
 		}
 		return body, err
 	})

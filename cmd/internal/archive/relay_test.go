@@ -14,8 +14,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 var anything = archive.Policy{
@@ -63,7 +63,7 @@ func TestTheRelayIsABucketWhileOneServerAnswers(t *testing.T) {
 		t.Errorf("it asked servers that fail %d times", failures)
 	}
 	_, err := through(failing).Get(t.Context(), "a")
-	wantError(t, err, orrery.Unavailable, "server s1: no credentials")
+	wantError(t, err, check.Unavailable, "server s1: no credentials")
 }
 
 func TestTheRelayFollowsThePolicy(t *testing.T) {
@@ -74,15 +74,15 @@ func TestTheRelayFollowsThePolicy(t *testing.T) {
 		Accept:  func(name string, _ []byte) (string, error) { return "own/" + name, nil },
 	}))
 	put(t, b, "a", "123")
-	for name, want := range map[string]orrery.Code{"own/a": "", "a": orrery.Forbidden, "own/../a": orrery.Invalid} {
-		if _, err := archive.Read(t.Context(), b, name, 3); orrery.CodeOf(err) != want {
+	for name, want := range map[string]check.Code{"own/a": "", "a": check.Forbidden, "own/../a": check.Invalid} {
+		if _, err := archive.Read(t.Context(), b, name, 3); check.CodeOf(err) != want {
 			t.Errorf("read %s: got %v, want %q", name, err, want)
 		}
 	}
-	wantError(t, b.Put(t.Context(), "a", strings.NewReader("1234")), orrery.Invalid, "at most 3 bytes")
+	wantError(t, b.Put(t.Context(), "a", strings.NewReader("1234")), check.Invalid, "at most 3 bytes")
 	wantError(t,
 		through(serving(s, archive.Policy{})).Put(t.Context(), "a", strings.NewReader("")),
-		orrery.Forbidden,
+		check.Forbidden,
 		"may not write",
 	)
 }

@@ -22,7 +22,6 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/internal/check"
 )
@@ -133,7 +132,7 @@ func (s *s3) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 func (s *s3) GetRange(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
 	var part minio.GetObjectOptions
 	if err := part.SetRange(offset, offset+length-1); err != nil {
-		return nil, orrery.Invalidf("read %s: %v", s.address(name), err)
+		return nil, check.Invalidf("read %s: %v", s.address(name), err)
 	}
 	return s.get(ctx, name, part)
 }
@@ -228,16 +227,16 @@ func (s *s3) failure(verb, name string, err error) error {
 	}
 	switch answer := minio.ToErrorResponse(err); {
 	case answer.Code == minio.AccessDenied:
-		return orrery.Errorf(orrery.Unavailable, "%s %s: access denied: %s (%s)",
+		return check.Errorf(check.Unavailable, "%s %s: access denied: %s (%s)",
 			verb, s.address(name), cmp.Or(reasonIn(answer), accessAdvice(verb)), answer.Code)
 	case s3Advice[answer.Code] != "":
 		advice := s3Advice[answer.Code]
 		if reason := reasonIn(answer); reason != "" {
 			advice += "; " + reason
 		}
-		return orrery.Errorf(orrery.Unavailable, "%s %s: %s (%s)", verb, s.address(name), advice, answer.Code)
+		return check.Errorf(check.Unavailable, "%s %s: %s (%s)", verb, s.address(name), advice, answer.Code)
 	case answer.StatusCode != 0: // perhaps a web page
-		return orrery.Errorf(orrery.Unavailable, "%s %s: %s answers %d %s: %.400q", verb, s.address(name), s.host,
+		return check.Errorf(check.Unavailable, "%s %s: %s answers %d %s: %.400q", verb, s.address(name), s.host,
 			answer.StatusCode, http.StatusText(answer.StatusCode), cmp.Or(answer.Message, answer.Code))
 	}
 	return failure(verb, s.address(name), err)

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -146,7 +146,7 @@ func (q *Query) needs(name string, s summary) bool {
 func (s *Search) AddKept(rows []*orrerypb.ArchiveRow) {
 	for _, row := range rows {
 		c := candidate{number: math.MaxUint64, row: row}
-		if orrery.Reason(row.GetExecution().GetReason()) == orrery.ReasonRestored {
+		if execution.Reason(row.GetExecution().GetReason()) == execution.ReasonRestored {
 			c.number = 0
 			s.restored[IDOf(row)] = row
 		}

@@ -3,17 +3,17 @@ package archive_test
 import (
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 func TestRowsWithOneIDAreOneRunOnlyIfARestoreHasEndedIt(t *testing.T) {
-	rowOf := func(createdNs int64, reason orrery.Reason) *orrerypb.ArchiveRow {
+	rowOf := func(createdNs int64, reason execution.Reason) *orrerypb.ArchiveRow {
 		x := &orrerypb.ExecutionRecord{Id: 7, Uid: 1, CreatedNs: createdNs, Reason: string(reason)}
 		return &orrerypb.ArchiveRow{Number: 1, Body: &orrerypb.ArchiveRow_Execution{Execution: x}}
 	}
-	for reason, want := range map[orrery.Reason]int{orrery.ReasonRestored: 1, "": 2} {
+	for reason, want := range map[execution.Reason]int{execution.ReasonRestored: 1, "": 2} {
 		search, archived := archive.NewSearch(archive.Query{Limit: 5}), rowOf(200, "")
 		search.AddKept([]*orrerypb.ArchiveRow{rowOf(100, reason)})
 		search.Add(archived)

@@ -20,10 +20,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive/archivetest"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -31,7 +32,7 @@ var march = time.Date(2027, 3, 1, 0, 0, 0, 0, time.UTC)
 
 // ended returns the row of an execution that succeeded.
 func ended(number, id uint64, job string, created, closed time.Time, output string) *orrerypb.ArchiveRow {
-	done, fine := uint32(orrery.StateClosed), uint32(orrery.OutcomeSucceeded)
+	done, fine := uint32(execution.StateClosed), uint32(execution.OutcomeSucceeded)
 	return &orrerypb.ArchiveRow{
 		Number: number,
 		AtNs:   closed.UnixNano(),
@@ -345,7 +346,7 @@ func TestOnlyOneOfSeveralReadersWaitsForAHangingBucket(t *testing.T) {
 		b.hangs = true
 		began := time.Now()
 		for range 3 {
-			wantError(t, read().Away, orrery.Unavailable, "no answer within 5s")
+			wantError(t, read().Away, check.Unavailable, "no answer within 5s")
 		}
 		if took := time.Since(began); took != 5*time.Second {
 			t.Errorf("three searches took %v", took)

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 const (
@@ -25,7 +25,7 @@ type timeoutBucket struct {
 	timedOut atomic.Pointer[time.Time] // last; nil: never
 }
 
-var errNoAnswer = orrery.Errorf(orrery.Unavailable, "no answer within %v", answerTimeout)
+var errNoAnswer = check.Errorf(check.Unavailable, "no answer within %v", answerTimeout)
 
 // ask calls do with a context that lasts until release is called, which the caller does unless there is an error.
 func ask[T any](

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/pace"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -40,7 +40,7 @@ func WriteRows(ctx context.Context, b Bucket, name string, rows []*orrerypb.Arch
 func writeRows(ctx context.Context, b Bucket, name string, rows []*orrerypb.ArchiveRow, p pace.Pace) error {
 	folder, base := path.Split(name)
 	if startOf(folder).IsZero() || len(rows) == 0 {
-		return orrery.Invalidf("write %s: expected rows, and a name in a folder such as runs/2027/03/03/", name)
+		return check.Invalidf("write %s: expected rows, and a name in a folder such as runs/2027/03/03/", name)
 	}
 	entry, err := putFile(ctx, b, name, rows, p)
 	if err != nil {

@@ -12,9 +12,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 var (
@@ -34,7 +34,7 @@ const (
 // companyTime returns now in a zone where it is day, which becomes the cluster's.
 func companyTime(now time.Time) (time.Time, error) {
 	for _, name := range []string{"Europe/Berlin", "America/Los_Angeles"} {
-		zone, err := orrery.LoadZone(name)
+		zone, err := schedule.LoadZone(name)
 		if err != nil {
 			return now, err
 		}

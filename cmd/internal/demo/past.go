@@ -12,11 +12,12 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -57,7 +58,7 @@ func (p past) snapshot(ctx context.Context) ([]byte, error) {
 	}
 	var snapshot bytes.Buffer
 	var failure error
-	err = week.Record(func(attempt *orrerypb.RunAttempt, result orrery.Result) orrery.Result {
+	err = week.Record(func(attempt *orrerypb.RunAttempt, result execution.Result) execution.Result {
 		if failure == nil {
 			result, failure = p.play(ctx, attempt, result)
 		}
@@ -104,7 +105,9 @@ func (p past) rehearsal() (week rehearse.Rehearsal, err error) {
 
 // play runs the command of an attempt without its sleeps, and adds what it did to the result. In the last night,
 // OUTAGE is set.
-func (p past) play(ctx context.Context, attempt *orrerypb.RunAttempt, result orrery.Result) (orrery.Result, error) {
+func (p past) play(
+	ctx context.Context, attempt *orrerypb.RunAttempt, result execution.Result,
+) (execution.Result, error) {
 	results := filepath.Join(p.dir, "results")
 	if err := os.WriteFile(results, nil, 0o600); err != nil {
 		return result, err
@@ -125,7 +128,7 @@ func (p past) play(ctx context.Context, attempt *orrerypb.RunAttempt, result orr
 	}
 	if result.ExitCode > 0 {
 		result.Succeeded = false
-		result.Reason = orrery.ReasonExit
+		result.Reason = execution.ReasonExit
 		result.Finished = result.Started.Add(time.Minute)
 	}
 	if last := p.now.Add(-time.Millisecond); result.Finished.After(last) { // no real member could continue it
@@ -135,6 +138,6 @@ func (p past) play(ctx context.Context, attempt *orrerypb.RunAttempt, result orr
 	if err != nil {
 		return result, err
 	}
-	result.Results, err = orrery.ParseResults(written)
+	result.Results, err = job.ParseResults(written)
 	return result, err
 }

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -52,7 +52,7 @@ func TestEveryWeekEndsWithALateReport(t *testing.T) {
 			if want := map[string]uint64{"match-payments": 1, "restock-stores": 1}; !maps.Equal(failures, want) {
 				t.Errorf("the failures are %v, want %v", failures, want)
 			}
-			usual := orrery.ClusterConfig{}.WithDefaults().LostAfter
+			usual := job.ClusterConfig{}.WithDefaults().LostAfter
 			if state.Config().LostAfter != usual || state.Meta().GetFormerUntilNs() > now.UnixNano() {
 				t.Errorf("the simulation's long leases are still in force: %v", state.Meta())
 			}

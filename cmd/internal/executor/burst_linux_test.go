@@ -8,9 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -47,7 +48,7 @@ func newCountingServer(t *testing.T) *countingServer {
 func (m *member) expect(s *countingServer, options map[string]string, n uint32, in time.Duration, connections int32) {
 	m.Expect(actors.CallsExpected{
 		In:    in,
-		Calls: []*orrerypb.ExpectedCalls{{Executor: orrery.ExecutorHTTP, Options: options, Count: n}},
+		Calls: []*orrerypb.ExpectedCalls{{Executor: option.ExecutorHTTP, Options: options, Count: n}},
 	})
 	eventually(m.t, "the member has connected", func() bool { return s.opened.Load() >= connections })
 }
@@ -63,11 +64,11 @@ func TestABurstUsesTheConnectionsThatWereOpenedForIt(t *testing.T) {
 			t.Fatalf("%s: a request was sent in advance", method)
 		}
 		for fence := range uint64(calls) {
-			m.Start(order(fence+1, orrery.ExecutorHTTP, options))
+			m.Start(order(fence+1, option.ExecutorHTTP, options))
 		}
 		eventually(t, "all calls are open at once", func() bool { return s.requests.Load() == calls })
 		close(s.respond)
-		for fence := range orrery.Fence(calls) {
+		for fence := range execution.Fence(calls) {
 			if r := m.wait(fence + 1); !r.Succeeded {
 				t.Errorf("%s: %s", method, r.Output)
 			}
@@ -85,7 +86,7 @@ func TestPreparedConnectionsAreClosedWhenTheirCallsEndOrNeverCome_long(t *testin
 	s.Start()
 	options := map[string]string{"url": s.URL}
 	m.expect(s, options, 3, 2*time.Second, 3)
-	m.Start(order(1, orrery.ExecutorHTTP, options))
+	m.Start(order(1, option.ExecutorHTTP, options))
 	eventually(t, "the unused ones are closed", func() bool { return s.closed.Load() >= 2 })
 	close(s.respond)
 	if r := m.wait(1); !r.Succeeded || s.requests.Load() != 1 {
@@ -102,7 +103,7 @@ func TestOnlyAReadIsRepeatedIfAPreparedConnectionBreaks(t *testing.T) {
 		s.hangUps.Store(1)
 		options := map[string]string{"url": s.URL, "method": method}
 		m.expect(s, options, 2, time.Hour, 2)
-		r := m.run(order(1, orrery.ExecutorHTTP, options))
+		r := m.run(order(1, option.ExecutorHTTP, options))
 		if s.requests.Load() != requests || r.Succeeded != (method == "GET") {
 			t.Errorf("%s: %d requests, want %d; succeeded: %t", method, s.requests.Load(), requests, r.Succeeded)
 		}

@@ -39,7 +39,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/call"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/docker"
@@ -52,6 +51,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/kube"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -105,20 +106,20 @@ type Options struct {
 func Kinds(o Options) []string {
 	kinds := slices.Sorted(maps.Keys(call.Executors()))
 	if !o.DisableShell {
-		kinds = append(kinds, orrery.ExecutorShell)
+		kinds = append(kinds, option.ExecutorShell)
 	}
 	if o.Docker != "" {
-		kinds = append(kinds, orrery.ExecutorDocker)
+		kinds = append(kinds, option.ExecutorDocker)
 	}
 	if o.KubernetesNamespace != "" {
-		kinds = append(kinds, orrery.ExecutorKubernetes)
+		kinds = append(kinds, option.ExecutorKubernetes)
 	}
 	for _, name := range plugin.Names(o.Plugins, plugin.Executor) {
-		set, ours := orrery.ExecutorOptions(name)
+		set, ours := option.OfExecutor(name)
 		if !ours || set.Later || set.Plugin || supervisor.MissingSetting(name, o.settings()) != "" {
 			// Dkron includes plugins for some of ours.
 			kinds = append(kinds, name)
-			if name == orrery.ExecutorKubernetes {
+			if name == option.ExecutorKubernetes {
 				kinds = append(kinds, option.PluginKubernetes)
 			}
 		}
@@ -203,8 +204,8 @@ type Client struct {
 	began   bool
 	closing bool
 
-	tests    map[orrery.Fence]chan orrery.Result // test runs whose end is awaited
-	lastTest orrery.Fence
+	tests    map[execution.Fence]chan execution.Result // test runs whose end is awaited
+	lastTest execution.Fence
 }
 
 var _ actors.Supervisor = (*Client)(nil)
@@ -220,7 +221,7 @@ func open(
 	ctx context.Context, cfg Config, find func(c *Client, ctx context.Context) ([]*peer, error),
 ) (*Client, []actors.ProcessFound, error) {
 	cfg.HangTimeout = cmp.Or(cfg.HangTimeout, 20*time.Second)
-	c := &Client{cfg: cfg, boot: host.Boot, tests: map[orrery.Fence]chan orrery.Result{}}
+	c := &Client{cfg: cfg, boot: host.Boot, tests: map[execution.Fence]chan execution.Result{}}
 	c.spool = spool.Open(supervisor.SpoolDir(cfg.Dir), c.Running)
 	c.forwarder = processor.NewForwarder(cfg.Log, c.spool, cfg.Options.RunAs)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
@@ -269,7 +270,7 @@ func (c *Client) Former() []uint64 { return c.former }
 
 // Running reports whether an attempt was started or found and has not ended, as far as is
 // known.
-func (c *Client) Running(id orrery.AttemptID) bool {
+func (c *Client) Running(id execution.AttemptID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, p := range c.peers {
@@ -309,7 +310,7 @@ func (c *Client) Held() int {
 }
 
 // EndAll ends all running attempts, when the member stops.
-func (c *Client) EndAll(reason orrery.Reason) {
+func (c *Client) EndAll(reason execution.Reason) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, p := range c.peers {
@@ -381,7 +382,7 @@ func (c *Client) Expect(burst actors.CallsExpected) {
 	p.notify()
 }
 
-func (c *Client) End(fence orrery.Fence, reason orrery.Reason) {
+func (c *Client) End(fence execution.Fence, reason execution.Reason) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if p, a := c.lookup(fence); a != nil && a.end == "" { // the first reason counts
@@ -400,7 +401,7 @@ func (c *Client) SetLease(until time.Duration) {
 	}
 }
 
-func (c *Client) SetLeased(fence orrery.Fence, leased bool) {
+func (c *Client) SetLeased(fence execution.Fence, leased bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if p, a := c.lookup(fence); a != nil {
@@ -410,7 +411,7 @@ func (c *Client) SetLeased(fence orrery.Fence, leased bool) {
 	}
 }
 
-func (c *Client) Forget(fence orrery.Fence) {
+func (c *Client) Forget(fence execution.Fence) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if p, a := c.lookup(fence); a != nil && !a.running {
@@ -420,7 +421,7 @@ func (c *Client) Forget(fence orrery.Fence) {
 }
 
 // lookup returns the attempt with a fence and its supervisor, or nil.
-func (c *Client) lookup(fence orrery.Fence) (*peer, *attempt) {
+func (c *Client) lookup(fence execution.Fence) (*peer, *attempt) {
 	for _, p := range c.peers {
 		if a := p.attempts[fence]; a != nil {
 			return p, a
@@ -464,8 +465,8 @@ func (c *Client) Close() error {
 
 // runProcessors handles the processors that run in the agent. After a crash of the agent, this may
 // happen twice.
-func (c *Client) runProcessors(run *orrerypb.RunAttempt, r orrery.Result) {
-	if r.Reason == orrery.ReasonRefused && r.Started.IsZero() { // the attempt will run later, or elsewhere
+func (c *Client) runProcessors(run *orrerypb.RunAttempt, r execution.Result) {
+	if r.Reason == execution.ReasonRefused && r.Started.IsZero() { // the attempt will run later, or elsewhere
 		return
 	}
 	processor.Log(c.cfg.Log, c.spool, run, r)
@@ -503,10 +504,10 @@ func (c *Client) ForgetEnded() {
 // deleted; the error is Unavailable if the client was closed before that.
 func (c *Client) TestRun(
 	ctx context.Context, run *orrerypb.RunAttempt, each func(spool.Record) error,
-) (orrery.Result, error) {
-	ended := make(chan orrery.Result, 1)
+) (execution.Result, error) {
+	ended := make(chan execution.Result, 1)
 	c.mu.Lock()
-	c.lastTest = max(c.lastTest+1, task.FirstTest+orrery.Fence(time.Now().UnixMicro())) // unique across restarts
+	c.lastTest = max(c.lastTest+1, task.FirstTest+execution.Fence(time.Now().UnixMicro())) // unique across restarts
 	fence := c.lastTest
 	c.tests[fence] = ended
 	c.mu.Unlock()
@@ -521,9 +522,9 @@ func (c *Client) TestRun(
 		Grace:   time.Duration(run.GetKillGraceNs()),
 	})
 	_, err := c.spool.Follow(ctx, id, spool.Any, 0, each)
-	unwritten := orrery.CodeOf(err) == orrery.NotFound
+	unwritten := check.CodeOf(err) == check.NotFound
 	if err != nil && !unwritten {
-		c.End(fence, orrery.ReasonUser)
+		c.End(fence, execution.ReasonUser)
 	}
 	select {
 	case r := <-ended:
@@ -533,12 +534,12 @@ func (c *Client) TestRun(
 		c.forgetTest(fence)
 		return r, nil
 	case <-c.ctx.Done():
-		return orrery.Result{}, orrery.Errorf(orrery.Unavailable, "the member stopped during the test run")
+		return execution.Result{}, check.Errorf(check.Unavailable, "the member stopped during the test run")
 	}
 }
 
-func testID(fence orrery.Fence) orrery.AttemptID {
-	return orrery.AttemptID{Execution: orrery.ExecutionID(fence), N: 1}
+func testID(fence execution.Fence) execution.AttemptID {
+	return execution.AttemptID{Execution: execution.ID(fence), N: 1}
 }
 
 // handleTest handles a message of the supervisor and reports true if it is about a test run.
@@ -563,7 +564,7 @@ func (c *Client) handleTest(msg any) bool {
 	return false
 }
 
-func (c *Client) forgetTest(fence orrery.Fence) {
+func (c *Client) forgetTest(fence execution.Fence) {
 	if err := c.spool.Remove(testID(fence)); err != nil {
 		c.cfg.Log.Warn("cannot delete the output of a test run", "error", err)
 	}
@@ -582,7 +583,7 @@ func (c *Client) dropTests(found []actors.ProcessFound) []actors.ProcessFound {
 		case !task.IsTest(fence):
 			return false
 		case p.Ended == nil:
-			c.End(fence, orrery.ReasonRestarted)
+			c.End(fence, execution.ReasonRestarted)
 		default:
 			c.forgetTest(fence)
 		}

@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/actors/supervisortest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -79,7 +79,7 @@ func (m *suiteMachine) PowerLoss() {
 	}
 }
 
-func (m *suiteMachine) Order(fence orrery.Fence, p supervisortest.Process) *orrerypb.RunAttempt {
+func (m *suiteMachine) Order(fence execution.Fence, p supervisortest.Process) *orrerypb.RunAttempt {
 	if p.Missing {
 		return shellOf(uint64(fence), map[string]string{"command": "/no/such/command"}).Run
 	}
@@ -100,7 +100,7 @@ func (m *suiteMachine) Order(fence orrery.Fence, p supervisortest.Process) *orre
 	return startOf(uint64(fence), line+"; exit "+strconv.Itoa(p.ExitCode)).Run
 }
 
-func (m *suiteMachine) mark(fence orrery.Fence) string {
+func (m *suiteMachine) mark(fence execution.Fence) string {
 	return filepath.Join(m.marks, fmt.Sprint("began-", fence))
 }
 
@@ -115,10 +115,10 @@ func (*suiteMachine) pids(mark string) (pids []int) {
 	return pids
 }
 
-func (m *suiteMachine) Began(fence orrery.Fence) int { return len(m.pids(m.mark(fence))) }
+func (m *suiteMachine) Began(fence execution.Fence) int { return len(m.pids(m.mark(fence))) }
 
 // Runs checks the command line too, as process ids are reused.
-func (m *suiteMachine) Runs(fence orrery.Fence) bool {
+func (m *suiteMachine) Runs(fence execution.Fence) bool {
 	for _, pid := range m.pids(m.mark(fence)) {
 		command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 		if runs(pid) && strings.Contains(string(command), m.mark(fence)+";") {

@@ -14,7 +14,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/actors/supervisortest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
@@ -22,6 +21,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	port "github.com/orrery-scheduler/orrery/cmd/internal/lab/sandbox/supervisor"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	model "github.com/orrery-scheduler/orrery/sim/process"
@@ -55,9 +55,9 @@ type machine struct {
 	inbox   Inbox
 
 	mu    sync.Mutex
-	does  map[orrery.Fence]supervisortest.Process
-	began map[orrery.Fence]int
-	runs  map[orrery.Fence]bool
+	does  map[execution.Fence]supervisortest.Process
+	began map[execution.Fence]int
+	runs  map[execution.Fence]bool
 }
 
 // Inbox buffers the messages that a client delivers from its goroutines until the test reads them.
@@ -95,9 +95,9 @@ func newMachine(t *testing.T) *machine {
 	return &machine{
 		t:     t,
 		start: time.Now(),
-		does:  map[orrery.Fence]supervisortest.Process{},
-		began: map[orrery.Fence]int{},
-		runs:  map[orrery.Fence]bool{},
+		does:  map[execution.Fence]supervisortest.Process{},
+		began: map[execution.Fence]int{},
+		runs:  map[execution.Fence]bool{},
 	}
 }
 
@@ -133,7 +133,7 @@ func (m *machine) PowerLoss() {
 	m.cut()
 }
 
-func (m *machine) Order(fence orrery.Fence, p supervisortest.Process) *orrerypb.RunAttempt {
+func (m *machine) Order(fence execution.Fence, p supervisortest.Process) *orrerypb.RunAttempt {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.does[fence] = p
@@ -144,13 +144,13 @@ func (m *machine) Order(fence orrery.Fence, p supervisortest.Process) *orrerypb.
 	}
 }
 
-func (m *machine) Began(fence orrery.Fence) int {
+func (m *machine) Began(fence execution.Fence) int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.began[fence]
 }
 
-func (m *machine) Runs(fence orrery.Fence) bool {
+func (m *machine) Runs(fence execution.Fence) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.runs[fence]
@@ -243,15 +243,15 @@ func (s *realSupervisor) plan(run *orrerypb.RunAttempt, _ *supervisorpb.Settings
 	}}, nil
 }
 
-func fenceIn(run *orrerypb.RunAttempt) orrery.Fence {
-	return orrery.Fence(run.GetAttempt().GetFence())
+func fenceIn(run *orrerypb.RunAttempt) execution.Fence {
+	return execution.Fence(run.GetAttempt().GetFence())
 }
 
 // fakeProcess is a fake process.
 type fakeProcess struct {
 	s       *realSupervisor
 	life    int // the boot of the machine in which it started
-	fence   orrery.Fence
+	fence   execution.Fence
 	ignores bool // TERM
 	ended   func(task.Exit)
 }

@@ -15,12 +15,12 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/health"
 )
 
@@ -118,11 +118,11 @@ func (s *supervisorDir) peer(conn *connection) *peer {
 
 func (s *supervisorDir) kill(pid int) error { return supervisor.KillWithJobs(s.dir, pid) }
 
-func (s *supervisorDir) killJobs(pid int, fences []orrery.Fence) (killed, exited []orrery.Fence) {
+func (s *supervisorDir) killJobs(pid int, fences []execution.Fence) (killed, exited []execution.Fence) {
 	return supervisor.KillJobs(s.dir, pid, fences)
 }
 
-func (s *supervisorDir) recorded() (map[orrery.Fence]*supervisorpb.Held, int) {
+func (s *supervisorDir) recorded() (map[execution.Fence]*supervisorpb.Held, int) {
 	return supervisor.Recorded(s.dir)
 }
 

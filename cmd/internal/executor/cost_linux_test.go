@@ -4,14 +4,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // fillsMemory writes to a buffer of 256 MiB, which is far more than a supervisor has.
 const fillsMemory = "dd if=/dev/zero of=/dev/null bs=256M count=1 2>/dev/null"
 
-func expectFilledMemory(t *testing.T, cost orrery.Cost) {
+func expectFilledMemory(t *testing.T, cost execution.Cost) {
 	t.Helper()
 	if cost.Memory < 250<<20 || cost.Memory > 300<<20 || cost.MemoryAtMost || cost.CPU < time.Millisecond {
 		t.Errorf("it has cost %+v, want 256 MiB and some CPU time", cost)
@@ -38,7 +38,7 @@ func TestTheCostOfAKilledCommandIncludesItsOrphans(t *testing.T) {
 	m := newMember(t)
 	m.Start(startOf(1, "("+fillsMemory+"; echo done; sleep 1000) & exec sleep 1000"))
 	eventually(t, "the work", func() bool { b, _ := m.Spool().Tail(idOf(1), 0, 10); return len(b) > 0 })
-	m.End(1, orrery.ReasonUser)
+	m.End(1, execution.ReasonUser)
 	expectFilledMemory(t, m.wait(1).Cost)
 }
 

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // An attempt that cannot reach the engine is refused. An error that the engine answers with is the job's.
@@ -40,7 +40,7 @@ func TestEngineDown(t *testing.T) {
 	m.wantRefused(2, "the container engine is unreachable: connection reset by peer")
 
 	r := m.run(order(3, "docker", job))
-	if r.Reason != orrery.ReasonStartFailed {
+	if r.Reason != execution.ReasonStartFailed {
 		t.Errorf("%q: %s", r.Reason, r.Output)
 	}
 }
@@ -78,7 +78,9 @@ func TestAContainerIsRemovedWhenItsEngineReturns(t *testing.T) {
 					wasRemoved.Store(true)
 				}
 			}))
-			if r := m.run(order(1, "docker", map[string]string{"image": "any"})); r.Reason != orrery.ReasonStartFailed {
+			if r := m.run(
+				order(1, "docker", map[string]string{"image": "any"}),
+			); r.Reason != execution.ReasonStartFailed {
 				t.Fatalf("%q: %s", r.Reason, r.Output)
 			}
 			m.Forget(1)

@@ -15,11 +15,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 func TestContainers_long(t *testing.T) {
@@ -92,9 +94,9 @@ func (d *dock) path(fence uint64) string {
 }
 
 // expect waits for the end of an attempt, and checks its reason, its output, and that it leaves no container.
-func (d *dock) expect(fence uint64, reason orrery.Reason, output string) orrery.Result {
+func (d *dock) expect(fence uint64, reason execution.Reason, output string) execution.Result {
 	d.t.Helper()
-	r := d.wait(orrery.Fence(fence))
+	r := d.wait(execution.Fence(fence))
 	if r.Reason != reason || r.Succeeded != (reason == "") ||
 		!strings.Contains(string(r.Output), output) || strings.Contains(string(r.Output), password) {
 		d.t.Errorf("attempt %d: reason %q, exit code %d, output %q; want %q and %q",
@@ -164,7 +166,7 @@ func testContainerArguments(t *testing.T, e *engine) {
 		{"echo", []string{"entrypoint", "/bin/busybox echo alone"}, "alone\n"},
 	} {
 		p := withParams(t, d.order(uint64(i+1), append(c.options, "image", e.registry+"/busybox:"+c.tag)...), value)
-		p.Run.ExecutorConfig = orrery.Job{Executor: "docker", ExecutorConfig: p.Run.ExecutorConfig}.AttemptOptions()
+		p.Run.ExecutorConfig = job.Job{Executor: "docker", ExecutorConfig: p.Run.ExecutorConfig}.AttemptOptions()
 		d.Start(p)
 		if r := d.expect(uint64(i+1), "", ""); string(r.Output) != c.want {
 			t.Errorf("%q: got %q, want %q", c.options, r.Output, c.want)
@@ -188,16 +190,19 @@ func testContainerFailures(t *testing.T, e *engine) {
 	d := newDock(t, e, e.socket)
 	cases := []struct {
 		options []string
-		reason  orrery.Reason
+		reason  execution.Reason
 		output  string
 	}{
-		{[]string{"command", "echo sorry; exit 3"}, orrery.ReasonExit, "exit status 3; output:\nsorry\n"},
-		{[]string{"command", "tail /dev/zero", "mem_limit", "32MB"}, orrery.ReasonExit, "memory (mem_limit)"},
-		{[]string{"command", "mkfifo $ORRERY_RESULTS"}, orrery.ReasonResults, "results: read $ORRERY_RESULTS"},
-		{[]string{"command", "true", "shell", "/bin/none"}, orrery.ReasonStartFailed, "/bin/none"},
-		{[]string{"image", e.registry + "/none"}, orrery.ReasonStartFailed, "get the image " + e.registry + "/none: "},
-		{[]string{"image", e.registry + "/none", "pull", "never"}, orrery.ReasonStartFailed, "pull is never"},
-		{[]string{"image", `../{{secret "db"}}`}, orrery.ReasonStartFailed, "image: expected a name"},
+		{[]string{"command", "echo sorry; exit 3"}, execution.ReasonExit, "exit status 3; output:\nsorry\n"},
+		{[]string{"command", "tail /dev/zero", "mem_limit", "32MB"}, execution.ReasonExit, "memory (mem_limit)"},
+		{[]string{"command", "mkfifo $ORRERY_RESULTS"}, execution.ReasonResults, "results: read $ORRERY_RESULTS"},
+		{[]string{"command", "true", "shell", "/bin/none"}, execution.ReasonStartFailed, "/bin/none"},
+		{
+			[]string{"image", e.registry + "/none"}, execution.ReasonStartFailed,
+			"get the image " + e.registry + "/none: ",
+		},
+		{[]string{"image", e.registry + "/none", "pull", "never"}, execution.ReasonStartFailed, "pull is never"},
+		{[]string{"image", `../{{secret "db"}}`}, execution.ReasonStartFailed, "image: expected a name"},
 	}
 	for i, c := range cases {
 		d.Start(d.order(uint64(i+1), c.options...))
@@ -211,7 +216,7 @@ func testRegistryLogin(t *testing.T, e *engine) {
 	d.Start(d.order(1, "image", private, "login", `ci:{{secret "db"}}`))
 	d.expect(1, "", "the default")
 	d.Start(d.order(2, "image", private, "login", "ci:wrong", "pull", "always"))
-	d.expect(2, orrery.ReasonStartFailed, "get the image")
+	d.expect(2, execution.ReasonStartFailed, "get the image")
 	d.Start(d.order(3, "image", private, "login", "ci:wrong"))
 	d.expect(3, "", "the default")
 }
@@ -224,10 +229,10 @@ func testSlowPull(t *testing.T, e *engine) {
 	}
 	eventually(t, "the pulls", func() bool { return e.pulls.Load() > 0 })
 	d.Start(d.order(6, "image", e.registry+"/slow", "timeout", "1s"))
-	d.expect(6, orrery.ReasonTimeout, "timeout of 1s: could not get the image")
+	d.expect(6, execution.ReasonTimeout, "timeout of 1s: could not get the image")
 	for fence := range uint64(5) {
-		d.End(orrery.Fence(fence+1), orrery.ReasonUser)
-		d.expect(fence+1, orrery.ReasonUser, "cancelled")
+		d.End(execution.Fence(fence+1), execution.ReasonUser)
+		d.expect(fence+1, execution.ReasonUser, "cancelled")
 	}
 }
 
@@ -247,13 +252,13 @@ func testContainerTermination(t *testing.T, e *engine) {
 	d.Start(script)
 	for fence := range uint64(3) {
 		d.waitOutput(fence+1, "ready")
-		d.End(orrery.Fence(fence+1), orrery.ReasonUser)
+		d.End(execution.Fence(fence+1), execution.ReasonUser)
 	}
-	d.expect(1, orrery.ReasonUser, "cleaned up")
-	if r := d.expect(2, orrery.ReasonUser, "cancelled"); r.ExitCode != 137 {
+	d.expect(1, execution.ReasonUser, "cleaned up")
+	if r := d.expect(2, execution.ReasonUser, "cancelled"); r.ExitCode != 137 {
 		t.Errorf("exit code %d", r.ExitCode)
 	}
-	if r := d.expect(3, orrery.ReasonUser, "cancelled"); r.ExitCode != 143 || strings.Contains(string(r.Output), "continued") {
+	if r := d.expect(3, execution.ReasonUser, "cancelled"); r.ExitCode != 143 || strings.Contains(string(r.Output), "continued") {
 		t.Errorf("exit code %d, output %q", r.ExitCode, r.Output)
 	}
 }
@@ -312,7 +317,7 @@ func testContainerEndsUnwatched(t *testing.T, e *engine) {
 	ended := time.Now()
 	d.boot()
 	d.SetLease(leaseIn(-time.Second))
-	r := d.expect(1, orrery.ReasonExit, "exit status 3; output:\nbefore\nafter\n")
+	r := d.expect(1, execution.ReasonExit, "exit status 3; output:\nbefore\nafter\n")
 	if r.Finished.After(ended) || !r.Started.Before(r.Finished) {
 		t.Errorf("ran from %v to %v; it had ended by %v", r.Started, r.Finished, ended)
 	}
@@ -342,14 +347,14 @@ func testLimitsSurvive(t *testing.T, e *engine) {
 		d.waitOutput(fence+1, "ready")
 	}
 	d.SetLease(leaseIn(limit / 2))
-	d.End(3, orrery.ReasonUser)
+	d.End(3, execution.ReasonUser)
 	d.waitOutput(3, "refused")
 	d.Crash()
 	d.killSupervisor()
 	d.boot()
-	d.expect(1, orrery.ReasonTimeout, "timeout of 20s")
-	d.expect(2, orrery.ReasonCutOff, "lost contact")
-	d.expect(3, orrery.ReasonUser, "cancelled")
+	d.expect(1, execution.ReasonTimeout, "timeout of 20s")
+	d.expect(2, execution.ReasonCutOff, "lost contact")
+	d.expect(3, execution.ReasonUser, "cancelled")
 }
 
 // The engine does not keep standard input, so the next supervisor could not mask a secret in it.
@@ -372,7 +377,7 @@ func testContainerRemoved(t *testing.T, e *engine) {
 	e.ask("DELETE", d.path(1)+"?force=true")
 	d.boot()
 	d.Start(p)
-	d.expect(1, orrery.ReasonRestarted, "is gone")
+	d.expect(1, execution.ReasonRestarted, "is gone")
 	d.expectOneRun()
 }
 
@@ -385,9 +390,9 @@ func testEngineAway(t *testing.T, e *engine) {
 	d.waitOutput(2, "ready")
 	proxy.setAway(true)
 	d.unblock()
-	d.End(2, orrery.ReasonUser)
+	d.End(2, execution.ReasonUser)
 	d.Start(d.order(3))
-	d.expect(3, orrery.ReasonStartFailed, "get the image")
+	d.expect(3, execution.ReasonStartFailed, "get the image")
 	e.ask("POST", d.path(1)+"/wait")
 	proxy.waitRetries(t)
 	if ends := d.ends(); len(ends) != 1 {
@@ -397,7 +402,7 @@ func testEngineAway(t *testing.T, e *engine) {
 	if r := d.expect(1, "", ""); string(r.Output) != "before\nafter\n" {
 		t.Errorf("output %q", r.Output)
 	}
-	d.expect(2, orrery.ReasonUser, "cancelled")
+	d.expect(2, execution.ReasonUser, "cancelled")
 	d.expectOneRun()
 }
 
@@ -423,7 +428,7 @@ func testStartLost(t *testing.T, e *engine) {
 	d.Start(d.order(1))
 	proxy.waitRetries(t)
 	proxy.setAway(false)
-	d.expect(1, orrery.ReasonRestarted, "was never started")
+	d.expect(1, execution.ReasonRestarted, "was never started")
 }
 
 // After a restore, attempts are numbered again. The earlier container is neither adopted nor removed.
@@ -433,7 +438,7 @@ func testNameInUse(t *testing.T, e *engine) {
 	d.Start(p)
 	d.waitOutput(1, "before")
 	r := restored.run(p)
-	if r.Reason != orrery.ReasonStartFailed || !strings.Contains(string(r.Output), "already in use") {
+	if r.Reason != execution.ReasonStartFailed || !strings.Contains(string(r.Output), "already in use") {
 		t.Errorf("%+v: %s", r, r.Output)
 	}
 	d.unblock()
@@ -444,12 +449,12 @@ func TestDockerMustBeEnabled(t *testing.T) {
 	t.Parallel()
 	for address, want := range map[string]bool{"": false, "unix:///none": true} {
 		got := executor.Kinds(executor.Options{Docker: address})
-		if slices.Contains(got, orrery.ExecutorDocker) != want {
+		if slices.Contains(got, option.ExecutorDocker) != want {
 			t.Errorf("with docker %q: %q", address, got)
 		}
 	}
 	r := newMember(t).run(order(1, "docker", map[string]string{"image": "none"}))
-	if r.Reason != orrery.ReasonStartFailed || !strings.Contains(string(r.Output), "not enabled") {
+	if r.Reason != execution.ReasonStartFailed || !strings.Contains(string(r.Output), "not enabled") {
 		t.Errorf("%+v: %s", r, r.Output)
 	}
 	cfg := config(t.TempDir(), "r1", nil)
@@ -473,7 +478,7 @@ func TestEngineIsOpenedAsJobUser(t *testing.T) {
 		c.Options.RunAs = "nobody"
 	})
 	r := m.run(order(1, "docker", map[string]string{"image": "none"}))
-	if r.Reason != orrery.ReasonRefused || !strings.Contains(string(r.Output), "permission denied") {
+	if r.Reason != execution.ReasonRefused || !strings.Contains(string(r.Output), "permission denied") {
 		t.Errorf("%+v: %s", r, r.Output)
 	}
 }

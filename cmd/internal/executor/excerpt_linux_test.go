@@ -11,17 +11,18 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // excerptOf returns what users see of a failed attempt.
-func excerptOf(r orrery.Result) string {
-	a := &orrerypb.AttemptRecord{Outcome: uint32(orrery.OutcomeFailed), Reason: string(r.Reason), Result: wire.FromResult(r)}
-	return explain.SlotLines(&orrerypb.SlotRecord{Attempts: []*orrerypb.AttemptRecord{a}}, orrery.Job{})
+func excerptOf(r execution.Result) string {
+	a := &orrerypb.AttemptRecord{Outcome: uint32(execution.OutcomeFailed), Reason: string(r.Reason), Result: wire.FromResult(r)}
+	return explain.SlotLines(&orrerypb.SlotRecord{Attempts: []*orrerypb.AttemptRecord{a}}, job.Job{})
 }
 
 // Python buffers stdout in a pipe, so its last flush races with the traceback.

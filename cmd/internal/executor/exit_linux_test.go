@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -26,13 +26,13 @@ func TestTerminatedAttemptNeverSucceeds(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	m.SetLease(leaseIn(time.Hour))
-	end := func(reason orrery.Reason) func(orrery.Fence) {
-		return func(fence orrery.Fence) { m.End(fence, reason) }
+	end := func(reason execution.Reason) func(execution.Fence) {
+		return func(fence execution.Fence) { m.End(fence, reason) }
 	}
 	for name, c := range map[string]struct {
 		change func(*actors.StartProcess)
-		end    func(orrery.Fence)
-		reason orrery.Reason
+		end    func(execution.Fence)
+		reason execution.Reason
 		why    string
 	}{
 		"time-out": {
@@ -53,7 +53,7 @@ func TestTerminatedAttemptNeverSucceeds(t *testing.T) {
 		},
 		"replaced":           {end: end("replaced"), reason: "replaced", why: "killed: a newer execution replaced it"},
 		"stop of the member": {end: end("shutdown"), reason: "shutdown", why: "killed: this member was stopped"},
-		"lease": {end: func(fence orrery.Fence) { m.SetLease(leaseIn(time.Second)); m.SetLeased(fence, true) },
+		"lease": {end: func(fence execution.Fence) { m.SetLease(leaseIn(time.Second)); m.SetLeased(fence, true) },
 			reason: "cut_off", why: "killed: this member lost contact with the leader, which may start it elsewhere"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -65,9 +65,9 @@ func TestTerminatedAttemptNeverSucceeds(t *testing.T) {
 			m.Start(p)
 			if c.end != nil {
 				eventually(t, "the trap", func() bool { b, _ := m.Spool().Tail(idOf(fence), 0, 10); return len(b) > 0 })
-				c.end(orrery.Fence(fence))
+				c.end(execution.Fence(fence))
 			}
-			r := m.wait(orrery.Fence(fence))
+			r := m.wait(execution.Fence(fence))
 			if r.Succeeded || r.Reason != c.reason || r.ExitCode == 0 || !strings.HasPrefix(string(r.Output), c.why) {
 				t.Errorf("%+v: %q; want reason %s, output %q", r, r.Output, c.reason, c.why)
 			}
@@ -82,13 +82,13 @@ func TestEndAfterExitKeepsResult(t *testing.T) {
 	m := newMember(t)
 	for fence, c := range map[uint64]struct {
 		line   string
-		reason orrery.Reason
+		reason execution.Reason
 	}{1: {"exit 0", ""}, 2: {"exit 7", "exit"}} {
 		pids := filepath.Join(t.TempDir(), "pid")
 		m.Start(startOf(fence, "echo $$ > "+pids+"; sleep 1000 & "+c.line))
 		waitGone(t, readPID(t, pids))
-		m.End(orrery.Fence(fence), orrery.ReasonUser)
-		if r := m.wait(orrery.Fence(fence)); r.Succeeded != (c.reason == "") || r.Reason != c.reason {
+		m.End(execution.Fence(fence), execution.ReasonUser)
+		if r := m.wait(execution.Fence(fence)); r.Succeeded != (c.reason == "") || r.Reason != c.reason {
 			t.Errorf("%s: %+v", c.line, r)
 		}
 	}
@@ -106,9 +106,9 @@ func TestGraceIsForAllProcesses(t *testing.T) {
 	p.Grace = within
 	m.Start(p)
 	eventually(t, "the trap", func() bool { b, _ := m.Spool().Tail(idOf(1), 0, 10); return len(b) > 0 })
-	m.End(1, orrery.ReasonUser)
+	m.End(1, execution.ReasonUser)
 	r := m.wait(1)
-	if _, err := os.Stat(tidied); err != nil || r.Reason != orrery.ReasonUser {
+	if _, err := os.Stat(tidied); err != nil || r.Reason != execution.ReasonUser {
 		t.Errorf("%v; %+v: %q", err, r, r.Output)
 	}
 }
@@ -120,7 +120,7 @@ func TestReasonSurvivesLongOutput(t *testing.T) {
 	const first = "exit status 1; output:\n"
 	out := string(r.Output)
 	if !strings.HasPrefix(out, first) || !strings.HasSuffix(out, "xend") ||
-		len(out) != orrery.MaxOutputTail || !r.Truncated {
+		len(out) != execution.MaxOutputTail || !r.Truncated {
 		t.Errorf("%q", out)
 	}
 	if out, err := m.Spool().Tail(idOf(1), spool.Any, 2000); err != nil || len(out) != 2000 ||
@@ -151,7 +151,7 @@ func TestExitStatusOfAShell(t *testing.T) {
 	} {
 		fence := nextFence()
 		m.Start(startOf(fence, line))
-		if r := m.wait(orrery.Fence(fence)); !strings.HasPrefix(string(r.Output), why) {
+		if r := m.wait(execution.Fence(fence)); !strings.HasPrefix(string(r.Output), why) {
 			t.Errorf("%s: %q, want %q", line, r.Output, why)
 		}
 	}
@@ -165,7 +165,7 @@ func TestReasonOfLostSupervisor(t *testing.T) {
 	m.waitStarted(1)
 	_ = syscall.Kill(supervisorPID(m.dir), syscall.SIGKILL)
 	r := m.wait(1)
-	if r.Reason != orrery.ReasonRestarted || string(r.Output) != "killed: the supervisor of its member ended\n" {
+	if r.Reason != execution.ReasonRestarted || string(r.Output) != "killed: the supervisor of its member ended\n" {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
 }
@@ -176,7 +176,7 @@ func TestChildGetsParentOutput(t *testing.T) {
 	m := newMember(t)
 	r := m.run(startOf(1, `echo '{"rows": 5}'; exit 1`))
 	p := startOf(2, `printf %s "$ORRERY_PARENT_OUTPUT"`)
-	p.Run.Parents = []*orrerypb.Parent{{Job: "first", Outcome: uint32(orrery.OutcomeFailed), Output: r.Output}}
+	p.Run.Parents = []*orrerypb.Parent{{Job: "first", Outcome: uint32(execution.OutcomeFailed), Output: r.Output}}
 	if r := m.run(p); string(r.Output) != "{\"rows\": 5}\n" {
 		t.Errorf("%q", r.Output)
 	}
@@ -263,9 +263,9 @@ func TestGraceCoversLeftovers(t *testing.T) {
 		while :; do sleep 0.01; done`))
 	readPID(t, filepath.Join(dir, "ready"))
 	m.waitStarted(1)
-	m.End(1, orrery.ReasonUser)
+	m.End(1, execution.ReasonUser)
 	r := m.wait(1)
-	if b, err := os.ReadFile(filepath.Join(dir, "log")); string(b) != "last\n" || r.Reason != orrery.ReasonUser {
+	if b, err := os.ReadFile(filepath.Join(dir, "log")); string(b) != "last\n" || r.Reason != execution.ReasonUser {
 		t.Errorf("%q, %v, and it ended with %+v", b, err, r)
 	}
 }
@@ -286,7 +286,7 @@ func TestAttemptsLeaveNothingOpen(t *testing.T) {
 			} {
 				fence++
 				m.run(shellOf(fence, config))
-				m.Forget(orrery.Fence(fence))
+				m.Forget(execution.Fence(fence))
 			}
 		}
 		all, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", supervisorPID(m.dir)))
@@ -376,7 +376,7 @@ func TestTerminationKillsKeptChildren(t *testing.T) {
 	m.Start(shellOf(1, map[string]string{"command": line + "; sleep 1000", "keep_children": "true"}))
 	pid := readPID(t, pids)
 	m.waitStarted(1)
-	m.End(1, orrery.ReasonUser)
+	m.End(1, execution.ReasonUser)
 	m.wait(1)
 	waitGone(t, pid)
 }

@@ -26,9 +26,9 @@ import (
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/types/descriptorpb"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // serving starts a gRPC health server that reports itself and "shop" as serving. reflect registers its
@@ -108,7 +108,7 @@ func TestGRPCResults(t *testing.T) {
 	const check, well = "/grpc.health.v1.Health/Check", `{"status":"SERVING"}` + "\n"
 	for name, c := range map[string]struct {
 		config map[string]string
-		reason orrery.Reason
+		reason execution.Reason
 		output string
 	}{
 		"a success": {map[string]string{"url": plain + check}, "", well},
@@ -247,9 +247,9 @@ func TestGRPCStream(t *testing.T) {
 		out, _ := m.Spool().Tail(idOf(1), spool.Stdout, 100)
 		return string(out) == "{\"status\":\"SERVING\"}\n"
 	})
-	m.End(1, orrery.ReasonUser)
+	m.End(1, execution.ReasonUser)
 	r := m.wait(1)
-	if r.Reason != orrery.ReasonUser || !strings.HasPrefix(string(r.Output), "aborted: it was cancelled") {
+	if r.Reason != execution.ReasonUser || !strings.HasPrefix(string(r.Output), "aborted: it was cancelled") {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
 }

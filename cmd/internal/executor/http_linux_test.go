@@ -27,11 +27,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -89,7 +89,7 @@ func TestHTTPResults(t *testing.T) {
 	gone := networktest.Address(t)
 	for name, c := range map[string]struct {
 		config map[string]string // url is relative to the sink's
-		reason orrery.Reason
+		reason execution.Reason
 		output string
 	}{
 		"a success": {map[string]string{"url": "/ok"}, "", "all is well"},
@@ -177,7 +177,7 @@ func TestHTTPResults(t *testing.T) {
 			}
 			fence := nextFence()
 			m.Start(order(fence, "http", c.config))
-			r := m.wait(orrery.Fence(fence))
+			r := m.wait(execution.Fence(fence))
 			if r.Reason != c.reason || r.Succeeded != (c.reason == "") {
 				t.Errorf("ended %+v, want %q", r, c.reason)
 			}
@@ -199,8 +199,8 @@ func TestCancelHTTPCall(t *testing.T) {
 	m, s := newMember(t), sink(t)
 	m.Start(order(1, "http", map[string]string{"url": s.URL + "/slow"}))
 	m.waitStarted(1)
-	m.End(1, orrery.ReasonUser)
-	if r := m.wait(1); r.Reason != orrery.ReasonUser {
+	m.End(1, execution.ReasonUser)
+	if r := m.wait(1); r.Reason != execution.ReasonUser {
 		t.Error(r)
 	}
 }
@@ -216,11 +216,11 @@ func TestACancelledPostMayHaveTakenEffect(t *testing.T) {
 	m := newMember(t)
 	m.Start(order(1, "http", map[string]string{"method": "POST", "url": server.URL}))
 	eventually(t, "the request", arrived.Load)
-	m.End(1, orrery.ReasonUser)
+	m.End(1, execution.ReasonUser)
 	r := m.wait(1)
 	attempt := &orrerypb.AttemptRecord{Reason: string(r.Reason), Result: wire.FromResult(r)}
 	slot := &orrerypb.SlotRecord{N: 1, Attempts: []*orrerypb.AttemptRecord{attempt}}
-	if doubt := work.DoubtOfSlot(slot, true); r.Reason != orrery.ReasonUser || doubt != work.CallSent {
+	if doubt := work.DoubtOfSlot(slot, true); r.Reason != execution.ReasonUser || doubt != work.CallSent {
 		t.Errorf("%q with the doubt %q: %s", r.Reason, doubt, r.Output)
 	}
 }
@@ -236,7 +236,7 @@ func TestHTTPCallOutlivesAgent(t *testing.T) {
 	if len(again.found) != 1 || again.found[0].Ended != nil {
 		t.Fatal(again.found)
 	}
-	again.End(1, orrery.ReasonUser)
+	again.End(1, execution.ReasonUser)
 	again.wait(1)
 }
 
@@ -247,7 +247,7 @@ func TestHugeResponse(t *testing.T) {
 	t.Parallel()
 	m, s := newMember(t), sink(t)
 	r := m.run(order(1, "http", map[string]string{"url": s.URL + "/huge", "expectBody": "x; the last word$"}))
-	if !r.Succeeded || len(r.Output) != orrery.MaxChainOutput || !r.Truncated ||
+	if !r.Succeeded || len(r.Output) != execution.MaxChainOutput || !r.Truncated ||
 		!strings.HasSuffix(string(r.Output), "x; the last word") {
 		t.Error(r.Succeeded, len(r.Output), r.Truncated)
 	}
@@ -300,7 +300,7 @@ func TestCallsOverTLS(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			fence := nextFence()
 			m.Start(order(fence, "http", map[string]string{"url": s.URL, c.option: c.value}))
-			if r := m.wait(orrery.Fence(fence)); r.Succeeded != c.ok {
+			if r := m.wait(execution.Fence(fence)); r.Succeeded != c.ok {
 				t.Errorf("%+v: %s", r, r.Output)
 			}
 		})
@@ -335,7 +335,7 @@ func cpuOf(pid int) time.Duration {
 // benchmark runs as many concurrent attempts as a member with two cores has slots.
 func benchmark(b *testing.B, attempt func(fence uint64) (string, map[string]string)) {
 	dir := b.TempDir()
-	ended := make(chan orrery.Fence, 1<<10)
+	ended := make(chan execution.Fence, 1<<10)
 	m := boot(b, dir, "r1", func(c *executor.Config) { c.Deliver = func(msg any) { noteEnd(b, ended, msg) } })
 	fence := uint64(0)
 	start := func() {
@@ -362,7 +362,7 @@ func benchmark(b *testing.B, attempt func(fence uint64) (string, map[string]stri
 	b.ReportMetric(float64(b.N)/time.Since(began).Seconds(), "attempts/s")
 }
 
-func noteEnd(b *testing.B, ended chan<- orrery.Fence, msg any) {
+func noteEnd(b *testing.B, ended chan<- execution.Fence, msg any) {
 	if e, ok := msg.(actors.ProcessEnded); ok {
 		if !e.Result.Succeeded {
 			b.Errorf("%+v: %s", e.Result, e.Result.Output)
@@ -508,7 +508,7 @@ func TestRedirects(t *testing.T) {
 			"url": s.URL + c.path + "?token=hidden", "method": c.method, "body": "b", "expectCode": c.expect,
 			"headers": `{"Authorization": "x", "Cookie": "x", "X-Own": "x", "Accept": "x"}`,
 		}))
-		r := m.wait(orrery.Fence(fence))
+		r := m.wait(execution.Fence(fence))
 		if r.Succeeded != c.ok || !strings.Contains(string(r.Output), c.output) ||
 			strings.Contains(string(r.Output), "hidden") || strings.Contains(string(r.Output), "Referer") {
 			t.Errorf("%s %s: %+v: %q, want %q", c.method, c.path, r, r.Output, c.output)
@@ -633,7 +633,7 @@ func TestResponseEncodings(t *testing.T) {
 		c.config["tlsNoVerifyPeer"] = "yes"
 		fence := nextFence()
 		m.Start(order(fence, "http", c.config))
-		r := m.wait(orrery.Fence(fence))
+		r := m.wait(execution.Fence(fence))
 		if r.Succeeded != c.ok || !strings.HasPrefix(string(r.Output), c.output) ||
 			(c.output == "" && len(r.Output) > 0) {
 			t.Errorf("%s: %+v: %q, want %q", c.name, r, r.Output, c.output)

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -52,7 +52,7 @@ func TestItemsFile(t *testing.T) {
 	for name, c := range map[string]struct {
 		parents        parents
 		script, output string
-		reason         orrery.Reason
+		reason         execution.Reason
 	}{
 		"the rows of all parents": {
 			parents: parents{load, {Job: "plain"}, patch},
@@ -73,13 +73,13 @@ func TestItemsFile(t *testing.T) {
 		"a missing table fails the attempt": {
 			parents: parents{load, tooLarge},
 			script:  `cat "$ORRERY_ITEMS"`,
-			reason:  orrery.ReasonParameters,
+			reason:  execution.ReasonParameters,
 			output:  "$ORRERY_ITEMS is not available: the tables are too large\n",
 		},
 		"so do missing results": {
 			parents: parents{fannedOut("load", &orrerypb.ItemRow{Index: 7, ResultsCut: true})},
 			script:  `cat "$ORRERY_ITEMS"`,
-			reason:  orrery.ReasonParameters,
+			reason:  execution.ReasonParameters,
 			output:  "$ORRERY_ITEMS is not available: there was no room for the results of item 7 of load\n",
 		},
 		"a program gets no part of the file": {
@@ -99,7 +99,7 @@ func TestItemsFileIsPrivateAndRemoved(t *testing.T) {
 	longtest.NeedRoot(t)
 	m := boot(t, openDir(t), "r1", runAs("nobody"))
 	r := m.run(withParents(shellOf(1, map[string]string{"command": "/no/such/program"}), fannedOut("load")))
-	if r.Reason != orrery.ReasonStartFailed {
+	if r.Reason != execution.ReasonStartFailed {
 		t.Fatalf("%+v", r)
 	}
 	r = m.run(joinOf(2, `stat -c '%U %a %n' "$ORRERY_ITEMS"`, fannedOut("load")))

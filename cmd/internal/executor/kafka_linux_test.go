@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // kafkaCluster starts a fake Kafka cluster.
@@ -46,7 +46,7 @@ func TestMessagesToKafka(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		config map[string]string // topic has a default
-		reason orrery.Reason
+		reason execution.Reason
 		output string // prefix
 	}{
 		{

@@ -19,7 +19,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
@@ -29,6 +28,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -185,10 +185,10 @@ func (m *member) receive(msg any) {
 }
 
 // ends counts the reported ends by fence.
-func (m *member) ends() map[orrery.Fence]int {
+func (m *member) ends() map[execution.Fence]int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	n := map[orrery.Fence]int{}
+	n := map[execution.Fence]int{}
 	for _, msg := range m.messages {
 		if e, ok := msg.(actors.ProcessEnded); ok {
 			n[e.Fence]++
@@ -197,7 +197,7 @@ func (m *member) ends() map[orrery.Fence]int {
 	return n
 }
 
-func (m *member) result(fence orrery.Fence) (r orrery.Result, ended bool) {
+func (m *member) result(fence execution.Fence) (r execution.Result, ended bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, msg := range m.messages {
@@ -208,7 +208,7 @@ func (m *member) result(fence orrery.Fence) (r orrery.Result, ended bool) {
 	return r, false
 }
 
-func (m *member) started(fence orrery.Fence) bool {
+func (m *member) started(fence execution.Fence) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, msg := range m.messages {
@@ -220,14 +220,14 @@ func (m *member) started(fence orrery.Fence) bool {
 }
 
 // wait waits for the end of an attempt.
-func (m *member) wait(fence orrery.Fence) orrery.Result {
+func (m *member) wait(fence execution.Fence) execution.Result {
 	m.t.Helper()
-	var r orrery.Result
+	var r execution.Result
 	eventually(m.t, fmt.Sprintf("the end of %d", fence), func() (ok bool) { r, ok = m.result(fence); return ok })
 	return r
 }
 
-func (m *member) waitStarted(fence orrery.Fence) {
+func (m *member) waitStarted(fence execution.Fence) {
 	m.t.Helper()
 	eventually(m.t, fmt.Sprintf("the start of %d", fence), func() bool { return m.started(fence) })
 }
@@ -251,10 +251,10 @@ func (m *member) killSupervisor() {
 }
 
 // run carries out one attempt.
-func (m *member) run(p actors.StartProcess) orrery.Result {
+func (m *member) run(p actors.StartProcess) execution.Result {
 	m.t.Helper()
 	m.Start(p)
-	return m.wait(orrery.Fence(p.Run.GetAttempt().GetFence()))
+	return m.wait(execution.Fence(p.Run.GetAttempt().GetFence()))
 }
 
 func eventually(t testing.TB, what string, ok func() bool) {
@@ -278,7 +278,7 @@ func shellOf(fence uint64, config map[string]string) actors.StartProcess {
 func order(fence uint64, kind string, config map[string]string) actors.StartProcess {
 	return actors.StartProcess{
 		Run: &orrerypb.RunAttempt{
-			Attempt:        wire.FromAttempt(idOf(fence), orrery.Fence(fence)),
+			Attempt:        wire.FromAttempt(idOf(fence), execution.Fence(fence)),
 			Job:            "backup",
 			Executor:       kind,
 			ExecutorConfig: config,
@@ -288,8 +288,8 @@ func order(fence uint64, kind string, config map[string]string) actors.StartProc
 	}
 }
 
-func idOf(fence uint64) orrery.AttemptID {
-	return orrery.AttemptID{Execution: orrery.ExecutionID(fence), N: 1}
+func idOf(fence uint64) execution.AttemptID {
+	return execution.AttemptID{Execution: execution.ID(fence), N: 1}
 }
 
 // supervisorPID is the process of the first supervisor of a data directory; 0: there is none.

@@ -14,9 +14,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // natsServer starts a NATS server with the user bob, who may not publish to others' secrets.
@@ -96,7 +96,7 @@ func TestMessagesToNATS(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		config map[string]string // with bob's password, unless it has one
-		reason orrery.Reason
+		reason execution.Reason
 		output string // the whole output
 	}{
 		{
@@ -283,10 +283,10 @@ func TestCancelPublish(t *testing.T) {
 	} {
 		fence := nextFence()
 		m.Start(order(fence, kind, config))
-		m.waitStarted(orrery.Fence(fence))
-		m.End(orrery.Fence(fence), orrery.ReasonUser)
-		r := m.wait(orrery.Fence(fence))
-		if r.Reason != orrery.ReasonUser || string(r.Output) != "aborted: it was cancelled\n" {
+		m.waitStarted(execution.Fence(fence))
+		m.End(execution.Fence(fence), execution.ReasonUser)
+		r := m.wait(execution.Fence(fence))
+		if r.Reason != execution.ReasonUser || string(r.Output) != "aborted: it was cancelled\n" {
 			t.Errorf("%s: %+v: %q", kind, r, r.Output)
 		}
 	}

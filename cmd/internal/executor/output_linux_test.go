@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -49,7 +49,7 @@ func TestRecordAndSpoolAgree(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	if tail := all[max(0, len(all)-orrery.MaxChainOutput):]; !bytes.Equal(tail, r.Output) {
+	if tail := all[max(0, len(all)-execution.MaxChainOutput):]; !bytes.Equal(tail, r.Output) {
 		t.Errorf("the record says\n%s\nand the spool\n%s", r.Output, all)
 	}
 }
@@ -59,7 +59,7 @@ func TestHugeOutputIsBounded(t *testing.T) {
 	dir := t.TempDir()
 	m := boot(t, dir, "r1", func(c *executor.Config) { c.Options.Spool.Attempt = 100_000 })
 	r := m.run(startOf(1, "head -c 50000000 /dev/zero | tr '\\0' x; printf end"))
-	if !r.Succeeded || !r.Truncated || len(r.Output) != orrery.MaxChainOutput ||
+	if !r.Succeeded || !r.Truncated || len(r.Output) != execution.MaxChainOutput ||
 		!strings.HasSuffix(string(r.Output), "xend") {
 		t.Error(r.Succeeded, r.Truncated, len(r.Output))
 	}

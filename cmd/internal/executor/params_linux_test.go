@@ -11,16 +11,18 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // withParams gives an attempt the parameter customer, and the secret parameter token.
 func withParams(t *testing.T, p actors.StartProcess, customer string) actors.StartProcess {
-	sealed, err := vault.New([]byte("the key of the cluster")).Seal(orrery.SealedName("token"), password)
+	sealed, err := vault.New([]byte("the key of the cluster")).Seal(option.SealedName("token"), password)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,7 +30,7 @@ func withParams(t *testing.T, p actors.StartProcess, customer string) actors.Sta
 		Plain:  map[string]string{"customer": customer},
 		Sealed: map[string][]byte{"token": sealed},
 	}
-	p.Run.Date = int32(orrery.NewDate(2027, time.March, 3))
+	p.Run.Date = int32(schedule.NewDate(2027, time.March, 3))
 	return p
 }
 
@@ -86,7 +88,7 @@ func TestResults(t *testing.T) {
 	m := boot(t, t.TempDir(), "r1", withVault(io.Discard))
 	for name, c := range map[string]struct {
 		script, output string // with f for the file
-		reason         orrery.Reason
+		reason         execution.Reason
 		results        map[string]string
 	}{
 		"none": {script: `test ! -e $f && test $(stat -c %a ${f%/*}) = 700`},
@@ -102,18 +104,18 @@ func TestResults(t *testing.T) {
 		"the folder is removed": {script: `rmdir ${f%/*}`},
 		"of a failure": {
 			script:  `echo a=1 > $f; exit 3`,
-			reason:  orrery.ReasonExit,
+			reason:  execution.ReasonExit,
 			results: map[string]string{"a": "1"},
 		},
 		"a secret":          {script: `echo "t=$token" > $f`, results: map[string]string{"t": "[redacted]"}},
-		"a stray line":      {script: `printf 'text=a\nb\n' > $f`, reason: orrery.ReasonResults, output: "line 2"},
-		"bad, of a failure": {script: `echo b > $f; exit 3`, reason: orrery.ReasonExit, output: "exit status 3"},
+		"a stray line":      {script: `printf 'text=a\nb\n' > $f`, reason: execution.ReasonResults, output: "line 2"},
+		"bad, of a failure": {script: `echo b > $f; exit 3`, reason: execution.ReasonExit, output: "exit status 3"},
 		"too long": {
 			script: `for i in $(seq 300); do echo "t=$token"; done > $f`,
-			reason: orrery.ReasonResults,
+			reason: execution.ReasonResults,
 			output: "results",
 		},
-		"a pipe": {script: `mkfifo $f`, reason: orrery.ReasonResults, output: "not a regular file"},
+		"a pipe": {script: `mkfifo $f`, reason: execution.ReasonResults, output: "not a regular file"},
 	} {
 		r := m.run(withParams(t, shellOf(nextFence(), map[string]string{
 			"shell":   "true",
@@ -191,14 +193,14 @@ func TestResultsOfAnotherUser(t *testing.T) {
 		t.Fatal(err)
 	}
 	m := boot(t, dir, "r1")
-	as := func(command string) orrery.Result {
+	as := func(command string) execution.Result {
 		return m.run(shellOf(nextFence(), map[string]string{"su": "nobody", "command": command}))
 	}
 	if r := as(`echo "user=$(id -un)" >> "$ORRERY_RESULTS"`); !r.Succeeded || r.Results["user"] != "nobody" {
 		t.Errorf("%+v: %s", r, r.Output)
 	}
 	r := as(`ln -sf ` + private + ` "$ORRERY_RESULTS"`)
-	if r.Reason != orrery.ReasonResults || r.Results != nil ||
+	if r.Reason != execution.ReasonResults || r.Results != nil ||
 		!strings.Contains(string(r.Output), "permission denied") {
 		t.Errorf("%+v: %s", r, r.Output)
 	}

@@ -5,10 +5,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -17,8 +18,8 @@ import (
 // could answer and only the next one knows the end. Otherwise the attempt would count as running
 // forever.
 func TestNextSupervisorRepeatsResult(t *testing.T) {
-	run := &orrerypb.RunAttempt{Attempt: wire.FromAttempt(orrery.AttemptID{Execution: 2, N: 1}, 2)}
-	found := []*supervisorpb.Held{{Run: run, Ended: wire.FromResult(orrery.Result{Succeeded: true})}}
+	run := &orrerypb.RunAttempt{Attempt: wire.FromAttempt(execution.AttemptID{Execution: 2, N: 1}, 2)}
+	found := []*supervisorpb.Held{{Run: run, Ended: wire.FromResult(execution.Result{Succeeded: true})}}
 	reported := 0
 	c := &Client{cfg: Config{Deliver: func(any) { reported++ }}}
 	p := c.newPeer(&connection{found: found}, nil)
@@ -49,7 +50,7 @@ func TestLeaseExpired(t *testing.T) {
 		"it has ended":                   {1, attempt{leased: true}, false},
 	} {
 		c := &Client{lease: test.lease, boot: func() time.Duration { return time.Hour }}
-		p := &peer{c: c, attempts: map[orrery.Fence]*attempt{1: &test.want}}
+		p := &peer{c: c, attempts: map[execution.Fence]*attempt{1: &test.want}}
 		if got := p.leaseExpired(); got != test.ends {
 			t.Errorf("%s: %t", name, got)
 		}
@@ -63,7 +64,7 @@ func TestOldSupervisorGetsNoSecrets(t *testing.T) {
 	}
 	start := func(env string) *supervisorpb.Start {
 		return &supervisorpb.Start{Run: &orrerypb.RunAttempt{
-			Executor:       orrery.ExecutorShell,
+			Executor:       option.ExecutorShell,
 			ExecutorConfig: map[string]string{"command": "true", "env": env},
 			Secrets:        map[string][]byte{"db": {1}},
 		}}

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -88,27 +88,27 @@ func TestExecutorPlugins(t *testing.T) {
 	for name, c := range map[string]struct {
 		kind, do string
 		timeout  time.Duration
-		reason   orrery.Reason
+		reason   execution.Reason
 		output   []string // substrings that each occur once
 	}{
-		"it works":              {"odd", "work", 0, orrery.ReasonNone, []string{"one\n", "two\n"}},
-		"it answers in the end": {"odd", "answer", 0, orrery.ReasonNone, []string{"of backup\n"}},
+		"it works":              {"odd", "work", 0, execution.ReasonNone, []string{"one\n", "two\n"}},
+		"it answers in the end": {"odd", "answer", 0, execution.ReasonNone, []string{"of backup\n"}},
 		// Two pipes, read in any order.
-		"it fails": {"odd", "fail", 0, orrery.ReasonExit, []string{"tried", "\norrery: the queue is full\n"}},
+		"it fails": {"odd", "fail", 0, execution.ReasonExit, []string{"tried", "\norrery: the queue is full\n"}},
 		"it crashes": {
 			"odd",
 			"crash",
 			0,
-			orrery.ReasonExit,
+			execution.ReasonExit,
 			[]string{"dkron-executor-odd exited without answering: exit status 2\n"},
 		},
-		"it hangs until the time-out": {"odd", "hang", 300 * time.Millisecond, orrery.ReasonTimeout, nil},
-		"it floods":                   {"odd", "flood", 0, orrery.ReasonNone, []string{"the end\n"}},
+		"it hangs until the time-out": {"odd", "hang", 300 * time.Millisecond, execution.ReasonTimeout, nil},
+		"it floods":                   {"odd", "flood", 0, execution.ReasonNone, []string{"the end\n"}},
 		"there is none of that name": {
 			"even",
 			"",
 			0,
-			orrery.ReasonStartFailed,
+			execution.ReasonStartFailed,
 			[]string{`executor "even": expected one of `, `, shell, or a program orrery-executor-even in `},
 		},
 	} {
@@ -116,7 +116,7 @@ func TestExecutorPlugins(t *testing.T) {
 			p := order(nextFence(), c.kind, map[string]string{"do": c.do})
 			p.Timeout = c.timeout
 			r := m.run(p)
-			if r.Reason != c.reason || r.Succeeded != (c.reason == orrery.ReasonNone) {
+			if r.Reason != c.reason || r.Succeeded != (c.reason == execution.ReasonNone) {
 				t.Errorf("%+v, want %q", r, c.reason)
 			}
 			for _, part := range c.output {
@@ -124,7 +124,7 @@ func TestExecutorPlugins(t *testing.T) {
 					t.Errorf("%q, want %q in it once", r.Output, part)
 				}
 			}
-			if len(r.Output) > orrery.MaxChainOutput {
+			if len(r.Output) > execution.MaxChainOutput {
 				t.Errorf("%d bytes in the record", len(r.Output))
 			}
 		})
@@ -149,7 +149,7 @@ func TestPluginReplacedWhileRunning(t *testing.T) {
 		t.Fatal(err)
 	}
 	for fence, want := range map[uint64]string{before: "begun\nexecutor 1\n", after: "begun\nexecutor 2\n"} {
-		if r := m.wait(orrery.Fence(fence)); !r.Succeeded || string(r.Output) != want {
+		if r := m.wait(execution.Fence(fence)); !r.Succeeded || string(r.Output) != want {
 			t.Errorf("%+v: %q, want %q", r, r.Output, want)
 		}
 	}
@@ -252,9 +252,9 @@ func TestResultSurvivesCrashDuringProcessors(t *testing.T) {
 	if err := syscall.Kill(supervisorPID(m.dir), syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	r := m.wait(orrery.Fence(p.Run.GetAttempt().GetFence()))
+	r := m.wait(execution.Fence(p.Run.GetAttempt().GetFence()))
 	const want = "hello\norrery: processor loud: interrupted: the supervisor exited\n"
-	if r.Reason != orrery.ReasonExit || r.ExitCode != 3 || !strings.HasSuffix(string(r.Output), want) {
+	if r.Reason != execution.ReasonExit || r.ExitCode != 3 || !strings.HasSuffix(string(r.Output), want) {
 		t.Errorf("%+v: %q, want %q", r, r.Output, want)
 	}
 }
@@ -282,7 +282,7 @@ func TestKilledPluginsLeaveNoSockets(t *testing.T) {
 		}
 		return slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, ".results") })
 	}
-	begin := func() (orrery.Fence, []string) {
+	begin := func() (execution.Fence, []string) {
 		p := order(nextFence(), "odd", map[string]string{"do": "stay"})
 		p.Grace = time.Millisecond
 		m.Start(p)
@@ -295,15 +295,15 @@ func TestKilledPluginsLeaveNoSockets(t *testing.T) {
 	}
 
 	fence, sockets := begin()
-	m.End(fence, orrery.ReasonUser)
-	if r := m.wait(fence); r.Reason != orrery.ReasonUser || len(sockets) != 1 || len(left()) != 0 {
+	m.End(fence, execution.ReasonUser)
+	if r := m.wait(fence); r.Reason != execution.ReasonUser || len(sockets) != 1 || len(left()) != 0 {
 		t.Errorf("%+v: while it ran there was %q, want one folder, and after it %q", r, sockets, left())
 	}
 	fence, sockets = begin()
 	if err := syscall.Kill(supervisorPID(m.dir), syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	if r := m.wait(fence); r.Reason != orrery.ReasonRestarted || len(sockets) != 1 || len(left()) != 0 {
+	if r := m.wait(fence); r.Reason != execution.ReasonRestarted || len(sockets) != 1 || len(left()) != 0 {
 		t.Errorf("%+v: while it ran there was %q, want one folder, and under the next supervisor %q",
 			r, sockets, left())
 	}
@@ -330,7 +330,9 @@ func TestPluginDirectoriesChange(t *testing.T) {
 	m, _ := newMemberWithPlugins(t)
 	folder := t.TempDir()
 	installPlugin(t, folder, "orrery-executor-late", "executor")
-	if r := m.run(order(nextFence(), "late", map[string]string{"do": "answer"})); r.Reason != orrery.ReasonStartFailed {
+	if r := m.run(
+		order(nextFence(), "late", map[string]string{"do": "answer"}),
+	); r.Reason != execution.ReasonStartFailed {
 		t.Errorf("before: %+v", r)
 	}
 	m.SetPlugins([]string{folder})

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/kubetest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/kube"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/health"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -52,9 +52,9 @@ func (m *podMember) awaitRotation(pod string) {
 }
 
 // expectRequeued waits until an attempt has ended in a way that lets the leader place it again.
-func (m *podMember) expectRequeued(fence orrery.Fence, cause string) {
+func (m *podMember) expectRequeued(fence execution.Fence, cause string) {
 	m.t.Helper()
-	if r := m.expect(fence, orrery.ReasonRefused, health.UnstartedPhrase, cause); !r.Started.IsZero() {
+	if r := m.expect(fence, execution.ReasonRefused, health.UnstartedPhrase, cause); !r.Started.IsZero() {
 		m.t.Errorf("attempt %d has started at %v", fence, r.Started)
 	}
 }
@@ -92,7 +92,7 @@ func testPodSurvives(_ *testing.T, m *podMember) {
 	m.boot(withVault(io.Discard))
 	m.killSupervisor()
 	m.unblock()
-	m.expect(1, orrery.ReasonExit, "exit status 7")
+	m.expect(1, execution.ReasonExit, "exit status 7")
 	m.expectOutput(1, "[redacted]\nbegun\n[redacted] again\n")
 	m.expectClean(1)
 }
@@ -113,10 +113,10 @@ func testPodEndsUnwatched(t *testing.T, m *podMember) {
 	if r := m.expect(2, ""); r.Results["n"] != "1" {
 		t.Errorf("results: %v", r.Results)
 	}
-	if r := m.expect(1, orrery.ReasonExit, "exit status 5", "the output may be incomplete"); !r.Truncated {
+	if r := m.expect(1, execution.ReasonExit, "exit status 5", "the output may be incomplete"); !r.Truncated {
 		t.Error("the output counts as whole")
 	}
-	m.expect(3, orrery.ReasonTimeout, "timeout of 25s")
+	m.expect(3, execution.ReasonTimeout, "timeout of 25s")
 	m.expectClean(3)
 }
 
@@ -177,7 +177,7 @@ func testOpeningWins(_ *testing.T, m *podMember) {
 	deletion.Release()
 	m.waitOutput(1, "begun")
 	m.unblock()
-	m.expect(1, orrery.ReasonExit, "exit status 7")
+	m.expect(1, execution.ReasonExit, "exit status 7")
 	m.expectClean(1)
 }
 
@@ -238,7 +238,7 @@ func testAPIAway(t *testing.T, m *podMember) {
 		t.Error("it has ended while the API was away")
 	}
 	m.ns.Proxy.Back()
-	m.expect(1, orrery.ReasonExit, "exit status 7")
+	m.expect(1, execution.ReasonExit, "exit status 7")
 	m.expectOutput(1, "begun\nlater\n")
 	m.expectClean(1)
 }
@@ -247,7 +247,7 @@ func testAPIAway(t *testing.T, m *podMember) {
 func testCancelTooLate(t *testing.T, m *podMember) {
 	m.begin(m.order(1, awaitFile))
 	m.ns.Proxy.Away()
-	m.End(1, orrery.ReasonUser)
+	m.End(1, execution.ReasonUser)
 	m.unblock()
 	m.awaitEnded()
 	ended := time.Now()
@@ -284,7 +284,7 @@ func checkStartsAfter(t *testing.T, m *podMember, change func(*orrerypb.RunAttem
 }
 
 func asRetry(run *orrerypb.RunAttempt) {
-	run.Attempt = wire.FromAttempt(orrery.AttemptID{Execution: 1, N: 2}, 2)
+	run.Attempt = wire.FromAttempt(execution.AttemptID{Execution: 1, N: 2}, 2)
 }
 
 // The first pod exits with 0 because it is stopped, which is no success that the retry could take.
@@ -292,7 +292,7 @@ func testRetryStopsEarlier(t *testing.T, m *podMember) { checkStartsAfter(t, m, 
 
 func testLostPodIsStoppedFirst(t *testing.T, m *podMember) {
 	checkStartsAfter(t, m, func(run *orrerypb.RunAttempt) {
-		run.LostBefore = []*orrerypb.AttemptRef{wire.FromAttempt(orrery.AttemptID{Execution: 1, N: 1}, 1)}
+		run.LostBefore = []*orrerypb.AttemptRef{wire.FromAttempt(execution.AttemptID{Execution: 1, N: 1}, 1)}
 	})
 }
 
@@ -338,7 +338,7 @@ func testLossyAPI(t *testing.T, m *podMember) {
 	for fence := uint64(1); fence <= waves*size; fence++ {
 		script := fmt.Sprintf("echo begun; sleep 1; echo $PW; exit %d", fence)
 		m.Start(m.order(fence, script, "env", "PW=secret://db"))
-		m.waitStarted(orrery.Fence(fence))
+		m.waitStarted(execution.Fence(fence))
 		if fence%size == 0 {
 			m.waitOutput(fence, "begun")
 			m.crash()
@@ -351,11 +351,11 @@ func testLossyAPI(t *testing.T, m *podMember) {
 	m.boot()
 	ran := 0
 	for i, p := range m.found[:waves*size] {
-		if p.Ended.Reason == orrery.ReasonRefused {
+		if p.Ended.Reason == execution.ReasonRefused {
 			continue
 		}
 		ran++
-		m.expect(orrery.Fence(i+1), orrery.ReasonExit, fmt.Sprintf("exit status %d;", i+1))
+		m.expect(execution.Fence(i+1), execution.ReasonExit, fmt.Sprintf("exit status %d;", i+1))
 		m.expectOutput(uint64(i+1), "begun\n[redacted]\n")
 	}
 	m.expectClean(ran)

@@ -12,12 +12,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/kubetest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -142,7 +142,7 @@ func (m *podMember) begin(p actors.StartProcess) {
 }
 
 // expect waits for the end of an attempt, and checks its reason and parts of its output.
-func (m *podMember) expect(fence orrery.Fence, reason orrery.Reason, parts ...string) (r orrery.Result) {
+func (m *podMember) expect(fence execution.Fence, reason execution.Reason, parts ...string) (r execution.Result) {
 	m.t.Helper()
 	found := slices.IndexFunc(m.found, func(p actors.ProcessFound) bool {
 		return p.Ended != nil && p.Run.Attempt.Fence == uint64(fence)
@@ -174,7 +174,7 @@ func (m *podMember) awaitEmpty(others ...*podMember) {
 		for _, p := range pods {
 			fence, _ := strconv.ParseUint(p.Annotations["orrery/fence"], 10, 64) // 0 is no attempt
 			for _, member := range append(others, m) {
-				member.Forget(orrery.Fence(fence))
+				member.Forget(execution.Fence(fence))
 			}
 		}
 		return len(pods)+len(m.ns.Secrets()) == 0
@@ -231,17 +231,17 @@ func testPodOptions(t *testing.T, m *podMember) {
 
 // Each failure is one line, with its cause and its cure.
 func testPodEnds(t *testing.T, m *podMember) {
-	const failed = orrery.ReasonStartFailed
+	const failed = execution.ReasonStartFailed
 	spec := func(fields string) string { return `{"spec": {` + fields + `}}` }
 	cases := []struct {
 		order  actors.StartProcess
-		reason orrery.Reason
+		reason execution.Reason
 		output []string
 	}{
-		{m.order(1, "printf half; exit 3"), orrery.ReasonExit, []string{"exit status 3; output:\nhalf"}},
+		{m.order(1, "printf half; exit 3"), execution.ReasonExit, []string{"exit status 3; output:\nhalf"}},
 		{m.order(2, "/no/program", "shell", ""), failed, []string{"/no/program", "; check its command"}},
-		{m.order(3, "seq 1000 | sed s/.*/n\\&=1/ >$ORRERY_RESULTS"), orrery.ReasonResults, []string{"cut $ORRERY_RESULTS at 4096"}},
-		{m.order(4, "echo all done >$ORRERY_RESULTS"), orrery.ReasonResults, nil},
+		{m.order(3, "seq 1000 | sed s/.*/n\\&=1/ >$ORRERY_RESULTS"), execution.ReasonResults, []string{"cut $ORRERY_RESULTS at 4096"}},
+		{m.order(4, "echo all done >$ORRERY_RESULTS"), execution.ReasonResults, nil},
 		{m.order(5, "echo all done >/dev/termination-log"), "", []string{"not read as results: all done"}},
 		{
 			m.order(6, "true", "image", "missing", "start_timeout", "15s"),
@@ -253,14 +253,14 @@ func testPodEnds(t *testing.T, m *podMember) {
 		},
 		{
 			m.order(8, "true", "image", "missing", "timeout", "15s"),
-			orrery.ReasonTimeout, []string{"timeout of 15s: could not start: cannot pull"},
+			execution.ReasonTimeout, []string{"timeout of 15s: could not start: cannot pull"},
 		},
 		{m.order(9, "true", "pod", spec(`"nodeSelectr": {}`)), failed, []string{`"spec.nodeSelectr"; correct pod`}},
 		{m.order(10, "true", "pod", spec(`"serviceAccountName": "x"`)), failed, []string{`"x" not found; create it`}},
 		{
 			m.order(11, "true", "pod", spec(`"initContainers": [
 				{"name": "fetch", "image": "sh", "command": ["sh", "-c", "echo no $ORRERY_JOB; exit 4"]}]`)),
-			orrery.ReasonExit, []string{"init container fetch: exit status 4; output:\n[fetch] no backup"},
+			execution.ReasonExit, []string{"init container fetch: exit status 4; output:\n[fetch] no backup"},
 		},
 		{m.order(12, "", "shell", "", "entrypoint", "echo", "args", `["$ORRERY_JOB", "$$$$"]`), "", []string{"backup $$\n"}},
 		{m.order(13, "true", "namespace", "of-a-plugin"), failed, []string{"has no such option"}},
@@ -276,7 +276,7 @@ func testPodEnds(t *testing.T, m *podMember) {
 			m.Start(c.order)
 		}
 		for _, c := range some {
-			m.expect(orrery.Fence(c.order.Run.Attempt.Fence), c.reason, c.output...)
+			m.expect(execution.Fence(c.order.Run.Attempt.Fence), c.reason, c.output...)
 		}
 	}
 	m.awaitEmpty()
@@ -289,7 +289,7 @@ func testPodItems(_ *testing.T, m *podMember) {
 	m.Start(withParents(m.order(3, script), largestParent()))
 	m.expect(1, "", "1\n", `"item":"a"`)
 	m.expect(2, "", "0\n")
-	m.expect(3, orrery.ReasonStartFailed, "has room for 1048576")
+	m.expect(3, execution.ReasonStartFailed, "has room for 1048576")
 	m.expectClean(2)
 }
 
@@ -305,7 +305,7 @@ func testPodRights(_ *testing.T, m *podMember) {
 		}
 		restore := m.ns.Revoke(verb, resource)
 		m.Start(m.order(uint64(i+1), "true", "env", "PW=secret://db"))
-		m.expect(orrery.Fence(i+1), orrery.ReasonStartFailed, verb, resource, "; add that to the Role")
+		m.expect(execution.Fence(i+1), execution.ReasonStartFailed, verb, resource, "; add that to the Role")
 		restore()
 	}
 	m.expectClean(0)
@@ -314,7 +314,7 @@ func testPodRights(_ *testing.T, m *podMember) {
 func testPodRestricted(_ *testing.T, m *podMember) {
 	m.ns.SetLabel("pod-security.kubernetes.io/enforce", "restricted")
 	m.Start(m.order(1, "true"))
-	m.expect(1, orrery.ReasonStartFailed, "violates PodSecurity", "; set that securityContext under pod")
+	m.expect(1, execution.ReasonStartFailed, "violates PodSecurity", "; set that securityContext under pod")
 	m.Start(m.order(2, "true", "user", "1000", "pod", `{"spec": {"containers": [{"securityContext": {
 		"runAsNonRoot": true, "allowPrivilegeEscalation": false,
 		"capabilities": {"drop": ["ALL"]}, "seccompProfile": {"type": "RuntimeDefault"}}}]}}`))
@@ -329,7 +329,7 @@ func testPodQuota(t *testing.T, m *podMember) {
 	m.expectWait("exceeded quota")
 	m.until("one attempt that needs its member", func() bool { return m.Dependent() == 1 })
 	m.Start(m.order(3, "true", "start_timeout", "8s"))
-	m.expect(3, orrery.ReasonStartFailed, "of 8s: cannot create the pod: exceeded quota", "; raise the quota")
+	m.expect(3, execution.ReasonStartFailed, "of 8s: cannot create the pod: exceeded quota", "; raise the quota")
 	m.unblock()
 	m.expect(2, "", "waiting: cannot create the pod: exceeded quota")
 	if got := m.stored(2, spool.Stdout); got != "second\n" {
@@ -348,11 +348,11 @@ func testPodTermination(t *testing.T, m *podMember) {
 	m.begin(m.order(1, "trap 'echo bye; exit 0' TERM; "+awaitFile))
 	m.begin(m.order(2, awaitFile, "timeout", "15s"))
 	m.begin(leased)
-	m.End(1, orrery.ReasonUser)
+	m.End(1, execution.ReasonUser)
 	m.SetLease(leaseIn(0))
-	m.expect(1, orrery.ReasonUser, "bye")
-	m.expect(2, orrery.ReasonTimeout, "timeout of 15s")
-	if r := m.expect(3, orrery.ReasonCutOff); r.ExitCode != 137 {
+	m.expect(1, execution.ReasonUser, "bye")
+	m.expect(2, execution.ReasonTimeout, "timeout of 15s")
+	if r := m.expect(3, execution.ReasonCutOff); r.ExitCode != 137 {
 		t.Errorf("exit code %d", r.ExitCode)
 	}
 	m.expectClean(3)
@@ -368,14 +368,16 @@ func testPodEvicted(_ *testing.T, m *podMember) {
 	pods := m.ns.Pods()
 	m.ns.Evict(pods[0].Name)
 	m.ns.Delete(pods[1].Name)
-	m.expect(1, orrery.ReasonRestarted, "was evicted: EvictionByEvictionAPI", "exited with 0, so it may have finished")
-	m.expect(2, orrery.ReasonRestarted, "was deleted in Kubernetes")
+	m.expect(
+		1, execution.ReasonRestarted, "was evicted: EvictionByEvictionAPI", "exited with 0, so it may have finished",
+	)
+	m.expect(2, execution.ReasonRestarted, "was deleted in Kubernetes")
 	m.crash()
 	m.ns.Evict(pods[2].Name)
 	m.ns.Delete(pods[3].Name)
 	m.awaitEnded()
 	m.boot()
-	m.expect(3, orrery.ReasonRestarted, "was evicted")
-	m.expect(4, orrery.ReasonRestarted, "was deleted")
+	m.expect(3, execution.ReasonRestarted, "was evicted")
+	m.expect(4, execution.ReasonRestarted, "was deleted")
 	m.expectClean(4)
 }

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/kubetest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -40,15 +40,15 @@ func testPodEndsWithAll(t *testing.T, m *podMember) {
 	m.expectWork("dump", "upload")
 
 	m.Start(m.order(2, "echo dumped", "ends_with", "all", "pod", beside("sleep 3; echo no bucket; exit 5")))
-	r := m.expect(2, orrery.ReasonExit, "container upload: exit status 5")
+	r := m.expect(2, execution.ReasonExit, "container upload: exit status 5")
 	if r.ExitCode != 5 || string(r.Excerpt) != "[upload] no bucket" {
 		t.Errorf("exit code %d, excerpt %q", r.ExitCode, r.Excerpt)
 	}
 
 	m.Start(m.order(3, "true", "ends_with", "all", "pod", beside("echo waits; sleep 1000")))
 	m.until("its line", func() bool { return strings.Contains(m.stored(3, spool.Stderr), "waits") })
-	m.End(3, orrery.ReasonUser)
-	m.expect(3, orrery.ReasonUser)
+	m.End(3, execution.ReasonUser)
+	m.expect(3, execution.ReasonUser)
 	m.expectClean(3)
 }
 
@@ -64,11 +64,11 @@ func testContainersDisagree(t *testing.T, m *podMember) {
 	m.Start(m.order(3, "true", "pod", `{"spec": {"initContainers": [`+grows+`]}}`))
 
 	m.expectWait("the container job has exited with 3")
-	if r := m.expect(1, orrery.ReasonTimeout, "the container job has exited with 3"); r.Finished.Sub(r.Started) < 14*time.Second {
+	if r := m.expect(1, execution.ReasonTimeout, "the container job has exited with 3"); r.Finished.Sub(r.Started) < 14*time.Second {
 		t.Errorf("it ran from %v to %v", r.Started, r.Finished)
 	}
-	m.expect(2, orrery.ReasonTimeout, "after the success of job, which a retry repeats", "setings")
-	m.expect(3, orrery.ReasonExit, "init container i: a process was killed: out of memory", "raise its memory limit")
+	m.expect(2, execution.ReasonTimeout, "after the success of job, which a retry repeats", "setings")
+	m.expect(3, execution.ReasonExit, "init container i: a process was killed: out of memory", "raise its memory limit")
 	m.expectClean(3)
 }
 
@@ -112,7 +112,7 @@ func testPodWarnings(_ *testing.T, m *podMember) {
 	const warning = `FailedMount: MountVolume.SetUp failed for volume "v" : configmap "settings" not found`
 	restore := m.ns.Revoke("list", "events") // as in the Role of 1.2.0
 	m.Start(m.order(1, "true", "pod", needsSettings, "start_timeout", "12s"))
-	m.expect(1, orrery.ReasonStartFailed, "ContainerCreating; if that lasts, see kubectl events")
+	m.expect(1, execution.ReasonStartFailed, "ContainerCreating; if that lasts, see kubectl events")
 	restore()
 
 	m.Start(m.order(2, "true", "pod", needsSettings))
@@ -125,7 +125,7 @@ func testPodWarnings(_ *testing.T, m *podMember) {
 func testPodOutOfMemory(t *testing.T, m *podMember) {
 	const grow = "tail /dev/zero" // one process: in a pipe, the kernel sometimes kills the shell too
 	m.Start(m.order(1, grow+"; sleep 2", "mem_limit", "32MB"))
-	if r := m.expect(1, orrery.ReasonExit, "a process was killed: out of memory"); r.ExitCode != 0 || r.Succeeded {
+	if r := m.expect(1, execution.ReasonExit, "a process was killed: out of memory"); r.ExitCode != 0 || r.Succeeded {
 		t.Errorf("exit code %d, success: %t", r.ExitCode, r.Succeeded)
 	}
 }
@@ -133,18 +133,18 @@ func testPodOutOfMemory(t *testing.T, m *podMember) {
 func testCancelledScript(t *testing.T, m *podMember) {
 	const script = "echo step1 >>work; echo begun; sleep 6; echo step2 >>work"
 	m.begin(m.order(1, script))
-	m.End(1, orrery.ReasonUser)
-	if r := m.expect(1, orrery.ReasonUser); r.ExitCode != 143 || r.Truncated || strings.Contains(string(r.Output), "incomplete") {
+	m.End(1, execution.ReasonUser)
+	if r := m.expect(1, execution.ReasonUser); r.ExitCode != 143 || r.Truncated || strings.Contains(string(r.Output), "incomplete") {
 		t.Errorf("exit code %d, cut: %t, output %q", r.ExitCode, r.Truncated, r.Output)
 	}
 	m.begin(m.order(2, "", "shell", "", "pod", `{"spec": {"containers": [`+m.container("job", script, "")+`]}}`))
-	m.End(2, orrery.ReasonUser)
-	m.expect(2, orrery.ReasonUser)
+	m.End(2, execution.ReasonUser)
+	m.expect(2, execution.ReasonUser)
 	m.expectWork("step1", "step1")
 
 	m.begin(m.order(3, "trap '' TERM; echo begun; sleep 4"))
-	m.End(3, orrery.ReasonUser)
-	if r := m.expect(3, orrery.ReasonUser, "asked to stop: it was cancelled"); r.ExitCode != 0 {
+	m.End(3, execution.ReasonUser)
+	if r := m.expect(3, execution.ReasonUser, "asked to stop: it was cancelled"); r.ExitCode != 0 {
 		t.Errorf("exit code %d, although it has run to its end", r.ExitCode)
 	}
 	m.expectClean(3)
@@ -188,7 +188,7 @@ func testDrainedBeforeStart(t *testing.T, m *podMember) {
 		return strings.Count(waits, "FailedMount") == 2 && strings.Contains(waits, "cannot be scheduled")
 	})
 	m.drain()
-	for fence := range orrery.Fence(3) {
+	for fence := range execution.Fence(3) {
 		m.expectRequeued(fence+1, "was evicted")
 	}
 	m.expectWork()
@@ -207,12 +207,12 @@ func testDrainedWhileStarting(t *testing.T, m *podMember) {
 		})
 		time.Sleep(time.Duration(fence-1) * 120 * time.Millisecond) // any moment must do
 		m.ns.Evict(m.ns.Pods()[0].Name)
-		r := m.wait(orrery.Fence(fence))
+		r := m.wait(execution.Fence(fence))
 		hasRun := slices.Contains(m.work(), fmt.Sprint(fence))
-		if r.Reason == orrery.ReasonRefused {
+		if r.Reason == execution.ReasonRefused {
 			requeued++
 		}
-		if r.Reason != orrery.ReasonRestarted && (r.Reason != orrery.ReasonRefused || hasRun) {
+		if r.Reason != execution.ReasonRestarted && (r.Reason != execution.ReasonRefused || hasRun) {
 			t.Errorf("attempt %d has run: %t; it has ended as %q: %s", fence, hasRun, r.Reason, r.Output)
 		}
 		m.until("its removal", func() bool { return len(m.ns.Pods()) == 0 })
@@ -229,6 +229,6 @@ func testEvictedByNode(_ *testing.T, m *podMember) {
 	m.unblock()
 	m.awaitEnded()
 	m.boot()
-	m.expect(1, orrery.ReasonRestarted, "exceeds the limit")
+	m.expect(1, execution.ReasonRestarted, "exceeds the limit")
 	m.expectWork("ran")
 }

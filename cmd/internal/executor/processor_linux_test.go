@@ -26,12 +26,12 @@ import (
 	"github.com/leodido/go-syslog/v4/rfc5424"
 	"github.com/tinylib/msgp/msgp"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/processor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -173,7 +173,7 @@ func TestSyslogOverTheNetwork(t *testing.T) {
 			fence := nextFence()
 			r := m.run(processed(fence, `echo one; printf 'Größe 2\n\nlast'; exit 3`, "syslog", config))
 			want := "exit status 3; output:\noutput goes to syslog at " + name + "://" + address
-			if r.Reason != orrery.ReasonExit || string(r.Output) != want {
+			if r.Reason != execution.ReasonExit || string(r.Output) != want {
 				t.Errorf("%+v: %q, want %q", r, r.Output, want)
 			}
 			from := fmt.Sprintf("cron.err backup[%d.0.1] when it was written: ", fence)
@@ -185,7 +185,7 @@ func TestSyslogOverTheNetwork(t *testing.T) {
 			config["forward"] = "true"
 			fence = nextFence()
 			if r := m.run(processed(fence, `head -c 9000 /dev/zero | tr '\0' x`, "syslog", config)); !r.Succeeded ||
-				len(r.Output) < orrery.MaxOutputTail {
+				len(r.Output) < execution.MaxOutputTail {
 				t.Errorf("%+v", r)
 			}
 			from = fmt.Sprintf("local3.info my_jobs[%d.0.1] when it was written: ", fence)

@@ -12,10 +12,10 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/rabbitmqtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 func TestMessagesToRabbitMQ_long(t *testing.T) {
@@ -42,7 +42,7 @@ func TestMessagesToRabbitMQ_long(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		config map[string]string // url defaults to the server's
-		reason orrery.Reason
+		reason execution.Reason
 		output string // the whole output
 	}{
 		{

@@ -25,13 +25,13 @@ import (
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/types/descriptorpb"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/resend/resendtest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // saysRepeated reports whether the output of an attempt notes a repeat.
-func saysRepeated(r orrery.Result) bool { return strings.Contains(string(r.Output), spool.Repeated) }
+func saysRepeated(r execution.Result) bool { return strings.Contains(string(r.Output), spool.Repeated) }
 
 func TestAReadIsRepeatedOnceAndSaysSo(t *testing.T) {
 	t.Parallel()
@@ -44,7 +44,7 @@ func TestAReadIsRepeatedOnceAndSaysSo(t *testing.T) {
 			m.Start(order(fence, "http", map[string]string{"url": s.URL + "/crowd"}))
 		}
 		for _, fence := range crowd {
-			m.wait(orrery.Fence(fence))
+			m.wait(execution.Fence(fence))
 		}
 		s.Dropped.Store(0)
 		r := m.run(order(nextFence(), "http", map[string]string{"url": s.URL + "/die"}))
@@ -95,7 +95,7 @@ func TestAGRPCCallIsRepeatedOnlyIfItWasRefused(t *testing.T) {
 	if err := os.WriteFile(protoset, described, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	call := func(address string) orrery.Result {
+	call := func(address string) execution.Result {
 		return m.run(order(nextFence(), "grpc", map[string]string{
 			"url": address + "/grpc.health.v1.Health/Check", "protoset": protoset,
 		}))

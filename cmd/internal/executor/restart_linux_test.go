@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/internal/message"
 )
@@ -42,7 +42,7 @@ func TestNewAttemptsHaveTheEnvironmentOfTheirAgent(t *testing.T) {
 		t.Errorf("%d run, %d are held", m.Count(), m.Held())
 	}
 
-	m.End(1, orrery.ReasonUser)
+	m.End(1, execution.ReasonUser)
 	m.wait(1)
 	m.Forget(1)
 	m.Forget(2)
@@ -62,14 +62,14 @@ func TestNumberOfSupervisorsIsBounded_long(t *testing.T) {
 	m := newMember(t)
 	for fence := range uint64(10) {
 		m.Start(startOf(fence+1, "sleep 1000"))
-		m.waitStarted(orrery.Fence(fence + 1))
+		m.waitStarted(execution.Fence(fence + 1))
 		m.Close()
 		m = boot(t, m.dir, "r1")
 	}
 	if n := len(supervisors(m.dir)); n != 8 || m.Count() != 10 {
 		t.Errorf("%d supervisors, %d attempts", n, m.Count())
 	}
-	m.EndAll(orrery.ReasonUser)
+	m.EndAll(execution.ReasonUser)
 	eventually(t, "all ends", func() bool { return len(m.ends()) == 10 })
 }
 
@@ -84,7 +84,7 @@ func TestResultsOfKilledSupervisorAreReported(t *testing.T) {
 	m = boot(t, m.dir, "r1")
 	m.run(startOf(2, "exit 4"))
 	first := supervisorPID(m.dir)
-	m.End(1, orrery.ReasonUser)
+	m.End(1, execution.ReasonUser)
 	m.wait(1)
 	m.Forget(1)
 	waitGone(t, first)
@@ -134,7 +134,7 @@ func TestStoppedSupervisorIsReplacedOnOpen_long(t *testing.T) {
 	journal.Close()
 	m = boot(t, m.dir, "r1", shortHangTimeout)
 	if slices.Contains(supervisors(m.dir), stopped) || len(m.found) != 1 ||
-		m.found[0].Ended == nil || m.found[0].Ended.Reason != orrery.ReasonRestarted {
+		m.found[0].Ended == nil || m.found[0].Ended.Reason != execution.ReasonRestarted {
 		t.Error("the stopped supervisor still runs", m.found)
 	}
 	waitGone(t, job)
@@ -154,11 +154,11 @@ func TestSilentSupervisorKeepsItsJobs(t *testing.T) {
 	m.waitStarted(2)
 	pid := supervisorPID(m.dir)
 	pause(t, pid)
-	m.End(2, orrery.ReasonUser)
+	m.End(2, execution.ReasonUser)
 	m.waitHealth(health.StartsHang)
 	_ = syscall.Kill(pid, syscall.SIGCONT)
 	m.waitHealth("")
-	if r := m.wait(2); r.Reason != orrery.ReasonUser || !m.Running(idOf(1)) {
+	if r := m.wait(2); r.Reason != execution.ReasonUser || !m.Running(idOf(1)) {
 		t.Error(r, m.ends())
 	}
 }
@@ -191,9 +191,9 @@ func TestStoppedSupervisorIsReplaced(t *testing.T) {
 	m.waitStarted(1)
 	m.waitStarted(2)
 	pause(t, supervisorPID(m.dir))
-	m.End(2, orrery.ReasonUser)
+	m.End(2, execution.ReasonUser)
 	m.Start(startOf(3, "true"))
-	if r := m.wait(2); r.Reason != orrery.ReasonUser || m.wait(1).Reason != orrery.ReasonTimeout {
+	if r := m.wait(2); r.Reason != execution.ReasonUser || m.wait(1).Reason != execution.ReasonTimeout {
 		t.Error(r, m.wait(1))
 	}
 	m.wantRefused(3, "the supervisor does not respond")
@@ -239,7 +239,7 @@ func TestLeaseKillsAttemptsOfStoppedSupervisor(t *testing.T) {
 	m.waitStarted(1)
 	pause(t, supervisorPID(m.dir))
 	m.SetLease(leaseIn(0))
-	if r := m.wait(1); r.Reason != orrery.ReasonRestarted {
+	if r := m.wait(1); r.Reason != execution.ReasonRestarted {
 		t.Error(r)
 	}
 	waitGone(t, job)
@@ -263,7 +263,7 @@ func TestDeletedFilesAreRestored(t *testing.T) {
 	if len(m.found) != 1 || m.found[0].Ended != nil {
 		t.Fatal(m.found)
 	}
-	m.End(1, orrery.ReasonUser)
+	m.End(1, execution.ReasonUser)
 	m.wait(1)
 	m.Close()
 	stopSupervisor(t, m.dir)
@@ -321,10 +321,10 @@ func TestUnkillableJob(t *testing.T) {
 	job := readPID(t, pids)
 	t.Cleanup(func() { _ = syscall.Kill(job, syscall.SIGKILL) })
 	m.waitStarted(1)
-	m.End(1, orrery.ReasonUser)
+	m.End(1, execution.ReasonUser)
 	r := m.wait(1)
 	out := string(r.Output)
-	if r.Reason != orrery.ReasonUser ||
+	if r.Reason != execution.ReasonUser ||
 		!strings.Contains(out, "as another user") ||
 		!strings.Contains(out, fmt.Sprintf("pid %d", job)) {
 		t.Errorf("%v: %s", r, out)
@@ -335,7 +335,7 @@ func TestUnkillableJob(t *testing.T) {
 	t.Cleanup(func() { _ = syscall.Kill(other, syscall.SIGKILL) })
 	m.waitStarted(2)
 	_ = syscall.Kill(supervisorPID(data), syscall.SIGKILL)
-	if r := m.wait(2); r.Reason != orrery.ReasonRestarted {
+	if r := m.wait(2); r.Reason != execution.ReasonRestarted {
 		t.Error(r)
 	}
 	if r := m.run(startOf(3, "true")); !r.Succeeded || !runs(other) {
@@ -377,8 +377,8 @@ func TestOneSupervisorUntilTheyAreSeparated(t *testing.T) {
 	}
 	m.Start(startOf(3, "sleep 1000"))
 	m.waitStarted(3)
-	for _, fence := range []orrery.Fence{1, 2} {
-		m.End(fence, orrery.ReasonUser)
+	for _, fence := range []execution.Fence{1, 2} {
+		m.End(fence, execution.ReasonUser)
 		m.wait(fence)
 		m.Forget(fence)
 	}
@@ -386,6 +386,6 @@ func TestOneSupervisorUntilTheyAreSeparated(t *testing.T) {
 	if m.Count() != 1 {
 		t.Errorf("%d attempts run, want the third", m.Count())
 	}
-	m.End(3, orrery.ReasonUser)
+	m.End(3, execution.ReasonUser)
 	m.wait(3)
 }

@@ -5,8 +5,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -24,11 +24,11 @@ func TestResultsOnABrieflyFullDisk(t *testing.T) {
 	const write, free = "echo n=5 >>$ORRERY_RESULTS; ", "rm filler*; "
 	for name, c := range map[string]struct {
 		script string
-		want   orrery.Reason
+		want   execution.Reason
 	}{
-		"only the first result is lost": {fill + write + free + "echo m=6 >>$ORRERY_RESULTS", orrery.ReasonResults},
-		"a program has written it":      {fill + "echo 5 | sed s/^/n=/ >>$ORRERY_RESULTS; " + free, orrery.ReasonResults},
-		"the file cannot be created":    {useInodes + write + free, orrery.ReasonResults},
+		"only the first result is lost": {fill + write + free + "echo m=6 >>$ORRERY_RESULTS", execution.ReasonResults},
+		"a program has written it":      {fill + "echo 5 | sed s/^/n=/ >>$ORRERY_RESULTS; " + free, execution.ReasonResults},
+		"the file cannot be created":    {useInodes + write + free, execution.ReasonResults},
 		"nothing is lost":               {script: fill + free + write},
 		"the file must not exist":       {script: "set -C; echo n=5 >$ORRERY_RESULTS"},
 		"on the temporary disk":         {script: "echo n=5 >draft; ln draft $ORRERY_RESULTS"},
@@ -55,18 +55,18 @@ func TestResultsInAnEmptiedDirectory(t *testing.T) {
 		script  string
 		untaken bool // no job takes the results
 		last    bool // no job follows
-		want    orrery.Reason
+		want    execution.Reason
 		results string
 	}{
-		"before the write":        {script: cleanUp + write + "test ! -e $ORRERY_RESULTS || rm -r " + tmp + "/*; ", want: orrery.ReasonResults},
-		"after the write":         {script: write + cleanUp, want: orrery.ReasonResults},
-		"in a script":             {script: hiddenWrite + cleanUp, want: orrery.ReasonResults},
-		"only the files":          {script: write + find + "-delete; ", want: orrery.ReasonResults},
-		"an early result by age":  {script: hiddenWrite + cleanUpOld, want: orrery.ReasonResults},
-		"an open, empty file":     {script: "(" + find + "-empty -delete; echo n=5) >$ORRERY_RESULTS; ", want: orrery.ReasonResults},
-		"a file with an old time": {script: write + "touch -d 2001-01-01 $ORRERY_RESULTS; " + find + "-mtime +1 -delete; ", want: orrery.ReasonResults},
-		"between two writes":      {script: write + find + "-delete; " + write, want: orrery.ReasonResults},
-		"in a recreated folder":   {script: write + cleanUp + "mkdir -p $(dirname $ORRERY_RESULTS); " + write, want: orrery.ReasonResults},
+		"before the write":        {script: cleanUp + write + "test ! -e $ORRERY_RESULTS || rm -r " + tmp + "/*; ", want: execution.ReasonResults},
+		"after the write":         {script: write + cleanUp, want: execution.ReasonResults},
+		"in a script":             {script: hiddenWrite + cleanUp, want: execution.ReasonResults},
+		"only the files":          {script: write + find + "-delete; ", want: execution.ReasonResults},
+		"an early result by age":  {script: hiddenWrite + cleanUpOld, want: execution.ReasonResults},
+		"an open, empty file":     {script: "(" + find + "-empty -delete; echo n=5) >$ORRERY_RESULTS; ", want: execution.ReasonResults},
+		"a file with an old time": {script: write + "touch -d 2001-01-01 $ORRERY_RESULTS; " + find + "-mtime +1 -delete; ", want: execution.ReasonResults},
+		"between two writes":      {script: write + find + "-delete; " + write, want: execution.ReasonResults},
+		"in a recreated folder":   {script: write + cleanUp + "mkdir -p $(dirname $ORRERY_RESULTS); " + write, want: execution.ReasonResults},
 
 		"long before the write":    {script: cleanUp + awaitFolder + hiddenWrite, results: "5"},
 		"a late result by age":     {script: cleanUpOld + hiddenWrite, results: "5"},

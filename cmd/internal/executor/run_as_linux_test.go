@@ -13,9 +13,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -119,7 +119,7 @@ func TestFilesAreAccessedAsRunAsUser(t *testing.T) {
 		t.Errorf("%v, %v", info, err)
 	}
 	r := m.run(order(nextFence(), "http", map[string]string{"url": "https://127.0.0.1:1", "tlsRootCAsFile": secret}))
-	if r.Reason != orrery.ReasonStartFailed || !strings.Contains(string(r.Output), "permission denied") {
+	if r.Reason != execution.ReasonStartFailed || !strings.Contains(string(r.Output), "permission denied") {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
 }

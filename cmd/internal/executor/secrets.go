@@ -4,10 +4,12 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -21,26 +23,26 @@ import (
 func (c *Client) openSecrets(start *supervisorpb.Start, conn *connection) error {
 	run := start.GetRun()
 	open := c.cfg.Options.OpenSecret
-	names := orrery.Job{Executor: run.GetExecutor(), ExecutorConfig: run.GetExecutorConfig()}.SecretNames()
+	names := job.Job{Executor: run.GetExecutor(), ExecutorConfig: run.GetExecutorConfig()}.SecretNames()
 	const old = "this member's supervisor is from an older release without %s: it is replaced when its attempts have ended"
 	if len(names) > 0 && conn.protocol < supervisor.ProtocolUsers {
-		return orrery.Invalidf(old, "secrets")
+		return check.Invalidf(old, "secrets")
 	}
 	if run.GetParams() != nil && conn.protocol < supervisor.ProtocolParams {
-		return orrery.Invalidf(old, "parameters")
+		return check.Invalidf(old, "parameters")
 	}
 	if run.GetConfinement().GetUser() != "" && conn.protocol < supervisor.ProtocolScopes {
-		return orrery.Invalidf(old, "scopes")
+		return check.Invalidf(old, "scopes")
 	}
 	if conn.protocol < supervisor.ProtocolItems && task.NeedsItems(run) {
-		return orrery.Invalidf(old, "the file of items")
+		return check.Invalidf(old, "the file of items")
 	}
 	all := run.GetSecrets()
 	if params := run.GetParams().GetSealed(); len(params) > 0 {
 		all = map[string][]byte{}
 		maps.Copy(all, run.GetSecrets())
 		for _, param := range slices.Sorted(maps.Keys(params)) {
-			all[orrery.SealedName(param)], names = params[param], append(names, orrery.SealedName(param))
+			all[option.SealedName(param)], names = params[param], append(names, option.SealedName(param))
 		}
 	}
 	for _, name := range names {
@@ -49,12 +51,12 @@ func (c *Client) openSecrets(start *supervisorpb.Start, conn *connection) error 
 		case !set:
 			continue
 		case len(sealed) == 0:
-			return orrery.Invalidf(
+			return check.Invalidf(
 				"secret %q: restricted to jobs written by an admin: ask an admin to save this job again",
 				name,
 			)
 		case open == nil:
-			return orrery.Invalidf("secret %q: this member has no key to decrypt it", name)
+			return check.Invalidf("secret %q: this member has no key to decrypt it", name)
 		}
 		value, err := open(name, sealed)
 		if err != nil {

@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -121,7 +121,7 @@ func TestSecretsOfCalls(t *testing.T) {
 		t.Errorf("heard %q, want %q", got, want)
 	}
 	out := string(r.Output)
-	if r.Reason != orrery.ReasonExit ||
+	if r.Reason != execution.ReasonExit ||
 		!strings.Contains(out, "no p=[redacted] [redacted]") ||
 		strings.Contains(out, password[:9]) {
 		t.Errorf("%+v: %q", r, out)
@@ -145,7 +145,7 @@ func TestMissingSecrets(t *testing.T) {
 		p := shellOf(nextFence(), map[string]string{"command": "true", "env": `A={{secret "db"}}`})
 		p.Run.Secrets = sealed
 		r := m.run(p)
-		if r.Reason != orrery.ReasonStartFailed || !strings.Contains(string(r.Output), want) || !r.Started.IsZero() {
+		if r.Reason != execution.ReasonStartFailed || !strings.Contains(string(r.Output), want) || !r.Started.IsZero() {
 			t.Errorf("%+v: %q, want %q", r, r.Output, want)
 		}
 	}

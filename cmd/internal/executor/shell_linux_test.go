@@ -17,10 +17,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -30,7 +31,7 @@ func TestShellExitStatus(t *testing.T) {
 	for name, c := range map[string]struct {
 		config map[string]string
 		code   int
-		reason orrery.Reason
+		reason execution.Reason
 		output string
 	}{
 		"a success": {map[string]string{"command": "true"}, 0, "", ""},
@@ -128,14 +129,14 @@ func TestShellExitStatus(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			fence := nextFence()
 			m.Start(shellOf(fence, c.config))
-			r := m.wait(orrery.Fence(fence))
+			r := m.wait(execution.Fence(fence))
 			if r.ExitCode != c.code || r.Reason != c.reason || r.Succeeded != (c.reason == "") {
 				t.Errorf("ended %+v, want code %d, reason %q", r, c.code, c.reason)
 			}
 			if !strings.Contains(string(r.Output), c.output) || (c.output == "" && len(r.Output) != 0) {
 				t.Errorf("output %q, want %q", r.Output, c.output)
 			}
-			if r.Finished.IsZero() || r.Started.IsZero() != (r.Reason == orrery.ReasonStartFailed) {
+			if r.Finished.IsZero() || r.Started.IsZero() != (r.Reason == execution.ReasonStartFailed) {
 				t.Errorf("started %v, finished %v", r.Started, r.Finished)
 			}
 		})
@@ -153,8 +154,8 @@ func TestShellKnowsItsAttempt(t *testing.T) {
 echo $ORRERY_PARENTS $ORRERY_PARENT_JOB $ORRERY_PARENT_OUTCOME $ORRERY_PARENT_OUTPUT $ORRERY_PARENT_1_JOB $ORRERY_PARENT_2_EXECUTION
 echo "${ORRERY_ENCRYPT-none}"`)
 	p.Run.Parents = []*orrerypb.Parent{
-		{Job: "first", Execution: 3, Outcome: uint32(orrery.OutcomeFailed)},
-		{Job: "last", Execution: 4, Outcome: uint32(orrery.OutcomeSucceeded), Output: []byte("made\x00 it")},
+		{Job: "first", Execution: 3, Outcome: uint32(execution.OutcomeFailed)},
+		{Job: "last", Execution: 4, Outcome: uint32(execution.OutcomeSucceeded), Output: []byte("made\x00 it")},
 	}
 	want := "backup backup 7 7.0.1 7 2026-03-01T02:00:00Z\n2 last succeeded made it first 4\nnone\n"
 	if r := m.run(p); string(r.Output) != want {
@@ -183,19 +184,19 @@ func TestDisableShellAndSu(t *testing.T) {
 	dir := t.TempDir()
 	m := boot(t, dir, "r1", func(c *executor.Config) { c.Options.DisableSu = true })
 	r := m.run(shellOf(1, map[string]string{"command": "true", "su": "root"}))
-	if r.Reason != orrery.ReasonStartFailed ||
+	if r.Reason != execution.ReasonStartFailed ||
 		string(r.Output) != "su is disabled on this member (disable-su)\n" {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
 	m.Close()
 	m = boot(t, dir, "r1", func(c *executor.Config) { c.Options.DisableShell = true })
-	if r := m.run(shellOf(2, map[string]string{"command": "true"})); r.Reason != orrery.ReasonStartFailed ||
+	if r := m.run(shellOf(2, map[string]string{"command": "true"})); r.Reason != execution.ReasonStartFailed ||
 		string(r.Output) != "executor shell is disabled on this member (disable-shell)\n" {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
 	for disabled, want := range map[bool]bool{true: false, false: true} {
 		got := executor.Kinds(executor.Options{DisableShell: disabled})
-		if slices.Contains(got, orrery.ExecutorShell) != want || !slices.Contains(got, orrery.ExecutorHTTP) {
+		if slices.Contains(got, option.ExecutorShell) != want || !slices.Contains(got, option.ExecutorHTTP) {
 			t.Errorf("with disable-shell %v: %q", disabled, got)
 		}
 	}
@@ -206,7 +207,7 @@ func TestUnknownExecutorAndProcessor(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	r := m.run(order(1, "ftp", nil))
-	if r.Reason != orrery.ReasonStartFailed ||
+	if r.Reason != execution.ReasonStartFailed ||
 		!strings.HasPrefix(string(r.Output), `executor "ftp": expected one of `) {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
@@ -217,7 +218,7 @@ func TestUnknownExecutorAndProcessor(t *testing.T) {
 	}
 	p = startOf(3, "true")
 	p.Run.Processors = map[string]*orrerypb.Processor{"log": {Config: map[string]string{"forward": "maybe"}}}
-	if r := m.run(p); r.Reason != orrery.ReasonStartFailed ||
+	if r := m.run(p); r.Reason != execution.ReasonStartFailed ||
 		string(r.Output) != "processor log: forward \"maybe\": expected true or false\n" {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
@@ -231,9 +232,9 @@ func TestEndKillsWholeGroup(t *testing.T) {
 	m.Start(startOf(1, "sleep 1000 & echo $! > "+pids+"; wait"))
 	child := readPID(t, pids)
 	m.waitStarted(1)
-	m.End(1, orrery.ReasonUser)
-	m.End(1, orrery.ReasonDeadline) // the first reason counts
-	if r := m.wait(1); r.Reason != orrery.ReasonUser || r.ExitCode != 128+15 {
+	m.End(1, execution.ReasonUser)
+	m.End(1, execution.ReasonDeadline) // the first reason counts
+	if r := m.wait(1); r.Reason != execution.ReasonUser || r.ExitCode != 128+15 {
 		t.Error(r)
 	}
 	waitGone(t, child)
@@ -260,9 +261,9 @@ func TestKillAfterGrace(t *testing.T) {
 		out, _ := m.Spool().Tail(idOf(1), spool.Stdout, 100)
 		return string(out) == "ready\n"
 	})
-	m.End(1, orrery.ReasonUser)
+	m.End(1, execution.ReasonUser)
 	r := m.wait(1)
-	if r.Reason != orrery.ReasonUser || r.ExitCode != 128+9 || !strings.Contains(string(r.Output), "asked\n") {
+	if r.Reason != execution.ReasonUser || r.ExitCode != 128+9 || !strings.Contains(string(r.Output), "asked\n") {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
 }
@@ -272,7 +273,7 @@ func TestTimeoutOfTheAttempt(t *testing.T) {
 	m := newMember(t)
 	p := startOf(1, "sleep 1000")
 	p.Timeout = 50 * time.Millisecond
-	if r := m.run(p); r.Reason != orrery.ReasonTimeout || r.Finished.Sub(r.Started) < p.Timeout {
+	if r := m.run(p); r.Reason != execution.ReasonTimeout || r.Finished.Sub(r.Started) < p.Timeout {
 		t.Error(r)
 	}
 }
@@ -384,7 +385,7 @@ func TestShellIsUsedWhenNeeded(t *testing.T) {
 			}
 			fence := nextFence()
 			m.Start(shellOf(fence, config))
-			if r := m.wait(orrery.Fence(fence)); !r.Succeeded || string(r.Output) != c.output {
+			if r := m.wait(execution.Fence(fence)); !r.Succeeded || string(r.Output) != c.output {
 				t.Errorf("%+v: %q, want %q", r, r.Output, c.output)
 			}
 		})
@@ -479,7 +480,10 @@ func TestPrograms(t *testing.T) {
 			}
 			fence := nextFence()
 			m.Start(shellOf(fence, c.config))
-			if r := m.wait(orrery.Fence(fence)); r.Succeeded != c.ok || !strings.Contains(string(r.Output), c.output) {
+			if r := m.wait(
+				execution.Fence(fence),
+			); r.Succeeded != c.ok ||
+				!strings.Contains(string(r.Output), c.output) {
 				t.Errorf("%+v: %q, want %q", r, r.Output, c.output)
 			}
 		})
@@ -545,7 +549,7 @@ func TestAnotherUser(t *testing.T) {
 	} {
 		fence := nextFence()
 		m.Start(shellOf(fence, map[string]string{"su": c.su, "command": c.command, "cwd": c.cwd}))
-		r := m.wait(orrery.Fence(fence))
+		r := m.wait(execution.Fence(fence))
 		got := string(r.Output)
 		if strings.Contains(c.command, "stderr") { // two pipes have no order
 			got = sortedLines(got)
@@ -598,7 +602,7 @@ func TestStartWithoutClone3(t *testing.T) {
 	dir := t.TempDir()
 	m := boot(t, dir, "r1", func(c *executor.Config) { c.Command[1] = "supervise-filtered" })
 	r := m.run(shellOf(1, map[string]string{"command": "sh -c 'exit 3'"}))
-	if r.ExitCode != 3 || r.Reason != orrery.ReasonExit {
+	if r.ExitCode != 3 || r.Reason != execution.ReasonExit {
 		t.Error(r)
 	}
 	line, pids, _ := server(t, true)

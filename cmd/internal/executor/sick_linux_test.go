@@ -16,10 +16,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -60,9 +60,12 @@ func withTmpDir(dir string) func(*executor.Config) {
 	return func(c *executor.Config) { c.Command = append([]string{"/usr/bin/env", "TMPDIR=" + dir}, c.Command...) }
 }
 
-func (m *member) wantRefused(fence orrery.Fence, cause string) {
+func (m *member) wantRefused(fence execution.Fence, cause string) {
 	m.t.Helper()
-	if r := m.wait(fence); r.Reason != orrery.ReasonRefused || !r.Started.IsZero() || string(r.Output) != cause+"\n" {
+	if r := m.wait(
+		fence,
+	); r.Reason != execution.ReasonRefused || !r.Started.IsZero() ||
+		string(r.Output) != cause+"\n" {
 		m.t.Errorf("%d: %q, started %v, output %q; want a refusal with %q", fence, r.Reason, r.Started, r.Output, cause)
 	}
 }
@@ -91,7 +94,7 @@ func TestFrozenDisk_soak(t *testing.T) {
 	p = startOf(limited, "sleep 1000")
 	p.Timeout = 4 * time.Second
 	m.Start(p)
-	for fence := range orrery.Fence(finishing) {
+	for fence := range execution.Fence(finishing) {
 		m.waitStarted(fence + 1)
 	}
 	readPID(t, marks+"/wrote")
@@ -104,13 +107,13 @@ func TestFrozenDisk_soak(t *testing.T) {
 	}
 	m.Forget(forgotten)
 	m.SetPlugins(nil)
-	for fence := orrery.Fence(firstNew); fence <= lastNew; fence++ {
+	for fence := execution.Fence(firstNew); fence <= lastNew; fence++ {
 		m.wantRefused(fence, "the disk does not respond")
 	}
-	m.End(cancelled, orrery.ReasonUser)
+	m.End(cancelled, execution.ReasonUser)
 	m.SetLease(leaseIn(0))
-	for fence, want := range map[orrery.Fence]orrery.Reason{
-		leased: orrery.ReasonCutOff, limited: orrery.ReasonTimeout, cancelled: orrery.ReasonUser,
+	for fence, want := range map[execution.Fence]execution.Reason{
+		leased: execution.ReasonCutOff, limited: execution.ReasonTimeout, cancelled: execution.ReasonUser,
 	} {
 		if r := m.wait(fence); r.Reason != want {
 			t.Errorf("%d: %q, want %q", fence, r.Reason, want)
@@ -176,14 +179,14 @@ func TestOutOfDescriptors(t *testing.T) {
 		fence := nextFence()
 		t.Log(fence, kind)
 		m.Start(order(fence, kind, config))
-		m.wantRefused(orrery.Fence(fence), "too many open files")
+		m.wantRefused(execution.Fence(fence), "too many open files")
 	}
 	_ = unix.Prlimit(pid, unix.RLIMIT_NOFILE, &usual, nil)
-	if r := m.wait(orrery.Fence(ending)); !r.Succeeded || r.Results["n"] != "5" {
+	if r := m.wait(execution.Fence(ending)); !r.Succeeded || r.Results["n"] != "5" {
 		t.Errorf("%q with %v: %s", r.Reason, r.Results, r.Output)
 	}
 	r := m.run(shellOf(nextFence(), map[string]string{"command": "'/too many open files'"}))
-	if r.Reason != orrery.ReasonStartFailed {
+	if r.Reason != execution.ReasonStartFailed {
 		t.Error(r)
 	}
 }
@@ -192,8 +195,8 @@ func TestOutOfDescriptors(t *testing.T) {
 // but only if the journal proves that.
 func TestUnsentCallsOfADeadSupervisor(t *testing.T) {
 	t.Parallel()
-	for missing, unsent := range map[string]orrery.Reason{
-		"nothing": orrery.ReasonRefused, "journal": orrery.ReasonRestarted, "agents": orrery.ReasonRestarted,
+	for missing, unsent := range map[string]execution.Reason{
+		"nothing": execution.ReasonRefused, "journal": execution.ReasonRestarted, "agents": execution.ReasonRestarted,
 	} {
 		m := newMember(t)
 		mute, err := net.Listen("tcp", "127.0.0.1:0")
@@ -213,7 +216,7 @@ func TestUnsentCallsOfADeadSupervisor(t *testing.T) {
 		pause(t, supervisorPID(m.dir))
 		_ = os.Remove(filepath.Join(m.dir, "supervisor", missing))
 		m.killSupervisor()
-		if sent, other := m.wait(1).Reason, m.wait(2).Reason; sent != orrery.ReasonRestarted || other != unsent {
+		if sent, other := m.wait(1).Reason, m.wait(2).Reason; sent != execution.ReasonRestarted || other != unsent {
 			t.Errorf("%s is missing: the sent call is %q, the unsent one %q", missing, sent, other)
 		}
 	}
@@ -229,13 +232,13 @@ func TestResultsOnAFullDisk(t *testing.T) {
 	for name, c := range map[string]struct {
 		before, script string
 		last           bool // no job follows
-		want           orrery.Reason
+		want           execution.Reason
 	}{
-		"the write fails":         {before: fill, script: quiet + write, want: orrery.ReasonResults},
-		"in a script":             {before: fill, script: quiet + hidden, want: orrery.ReasonResults},
-		"no file can be created":  {before: useInodes, script: quiet + hidden, want: orrery.ReasonResults},
-		"the job fills the disk":  {script: quiet + fill + hidden, want: orrery.ReasonResults},
-		"and frees it again":      {script: fill + hidden + free, want: orrery.ReasonResults},
+		"the write fails":         {before: fill, script: quiet + write, want: execution.ReasonResults},
+		"in a script":             {before: fill, script: quiet + hidden, want: execution.ReasonResults},
+		"no file can be created":  {before: useInodes, script: quiet + hidden, want: execution.ReasonResults},
+		"the job fills the disk":  {script: quiet + fill + hidden, want: execution.ReasonResults},
+		"and frees it again":      {script: fill + hidden + free, want: execution.ReasonResults},
 		"no job takes the result": {before: fill, script: write, last: true},
 		"a clean-up":              {before: fill, script: free},
 		"a clean-up with results": {before: fill, script: free + write},
@@ -269,7 +272,7 @@ func (m *member) startSleeper(fence uint64, timeout time.Duration) int {
 	p.Timeout, p.Grace = timeout, 100*time.Millisecond
 	p.Run.Exclusive = true
 	m.Start(p)
-	m.waitStarted(orrery.Fence(fence))
+	m.waitStarted(execution.Fence(fence))
 	return readPID(m.t, file)
 }
 
@@ -288,12 +291,12 @@ func TestStartsAreWithdrawnFromASilentSupervisor_long(t *testing.T) {
 		m.Start(order(fence, "http", map[string]string{"method": "POST", "url": server.URL}))
 		m.Start(startOf(fence+1, "touch "+marks+"/begun"))
 	}
-	for fence := orrery.Fence(2); fence <= last; fence++ {
+	for fence := execution.Fence(2); fence <= last; fence++ {
 		m.wantRefused(fence, "the supervisor does not respond")
 		m.Forget(fence)
 	}
 	_ = unix.Kill(supervisorPID(m.dir), unix.SIGCONT)
-	for fence := orrery.Fence(2); fence <= last; fence++ {
+	for fence := execution.Fence(2); fence <= last; fence++ {
 		eventually(t, "the Forget", func() bool { return !m.Holds(fence) })
 	}
 	r := m.run(startOf(last+1, "test ! -e "+marks+"/begun"))
@@ -327,12 +330,12 @@ func TestSupervisorIsSuspendedUnderLoad_long(t *testing.T) {
 	m.wantRefused(all, "the supervisor does not respond")
 	_ = unix.Kill(supervisorPID(m.dir), unix.SIGCONT)
 	var succeeded int32
-	for fence := orrery.Fence(1); fence <= all; fence++ {
+	for fence := execution.Fence(1); fence <= all; fence++ {
 		r := m.wait(fence)
 		m.Forget(fence)
 		if r.Succeeded {
 			succeeded++
-		} else if fence <= healthy || r.Reason != orrery.ReasonRefused {
+		} else if fence <= healthy || r.Reason != execution.ReasonRefused {
 			t.Fatalf("%d: %s: %s", fence, r.Reason, r.Output)
 		}
 	}
@@ -354,14 +357,14 @@ func TestOverdueJobsOfASilentSupervisorAreKilled_long(t *testing.T) {
 	limited := m.startSleeper(3, 3*time.Second)
 	pause(t, supervisorPID(m.dir))
 	_ = os.WriteFile(mark, nil, 0o600)
-	m.End(2, orrery.ReasonUser)
+	m.End(2, execution.ReasonUser)
 	waitGone(t, cancelled)
 	waitGone(t, limited)
 	_ = unix.Kill(supervisorPID(m.dir), unix.SIGCONT)
-	if r := m.wait(2); r.Reason != orrery.ReasonUser || string(r.Output) != "killed: it was cancelled\nbegan\n" {
+	if r := m.wait(2); r.Reason != execution.ReasonUser || string(r.Output) != "killed: it was cancelled\nbegan\n" {
 		t.Errorf("%q: %q", r.Reason, r.Output)
 	}
-	if r := m.wait(3); r.Reason != orrery.ReasonTimeout || !runs(spared) || !m.wait(4).Succeeded {
+	if r := m.wait(3); r.Reason != execution.ReasonTimeout || !runs(spared) || !m.wait(4).Succeeded {
 		t.Error(r, m.ends())
 	}
 }
@@ -399,7 +402,7 @@ func TestASupervisorThatContinuesReadsTheRenewedLease_long(t *testing.T) {
 		p := startOf(fence, "sleep 1000")
 		p.Leased, p.Grace = true, time.Millisecond
 		m.Start(p)
-		m.waitStarted(orrery.Fence(fence))
+		m.waitStarted(execution.Fence(fence))
 	}
 	known := leaseIn(2 * health.Stall)
 	m.SetLease(known)
@@ -420,7 +423,7 @@ func TestASupervisorThatContinuesReadsTheRenewedLease_long(t *testing.T) {
 func TestSilentSupervisorIsAdopted_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
-	for _, want := range []orrery.Reason{orrery.ReasonExit, orrery.ReasonRestarted} {
+	for _, want := range []execution.Reason{execution.ReasonExit, execution.ReasonRestarted} {
 		t.Run(string(want), func(t *testing.T) {
 			t.Parallel()
 			m, mark := newMember(t), t.TempDir()+"/begun"
@@ -439,7 +442,7 @@ func TestSilentSupervisorIsAdopted_long(t *testing.T) {
 				t.Fatal(r)
 			}
 			m.waitHealth(health.EarlierHangs)
-			if want == orrery.ReasonRestarted {
+			if want == execution.ReasonRestarted {
 				m.SetLease(leaseIn(0))
 			} else {
 				_ = unix.Kill(job, unix.SIGKILL)

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/health"
 	wire "github.com/orrery-scheduler/orrery/proto"
 )
@@ -57,7 +57,7 @@ func (a *attempt) isStalled() bool {
 // to the Executor as ended: see [attempt.neverBegun]. It does nothing until the supervisor's last permit has expired,
 // or if the journal may lack the record of a start.
 func (p *peer) withdrawStarts() {
-	var stalled []orrery.Fence
+	var stalled []execution.Fence
 	p.c.mu.Lock()
 	conn, permit := p.current, p.permit
 	for fence, a := range p.attempts {
@@ -84,7 +84,7 @@ func (p *peer) withdrawStarts() {
 // journal, and returns a result for each of them. conn and permit are the connection and the permit's expiry from
 // before the journal was read. If either has changed, an attempt may have begun since, and nothing is withdrawn.
 func (p *peer) withdrawUnrecorded(
-	stalled []orrery.Fence, recorded map[orrery.Fence]*supervisorpb.Held, conn *connection, permit time.Duration,
+	stalled []execution.Fence, recorded map[execution.Fence]*supervisorpb.Held, conn *connection, permit time.Duration,
 ) (ends []*supervisorpb.Held) {
 	p.c.mu.Lock()
 	defer p.c.mu.Unlock()
@@ -114,7 +114,7 @@ func (p *peer) withdrawUnrecorded(
 func (p *peer) killOverdue() {
 	p.killing.Lock()
 	defer p.killing.Unlock()
-	var overdue []orrery.Fence
+	var overdue []execution.Fence
 	p.c.mu.Lock()
 	conn := p.current
 	for fence, a := range p.attempts {
@@ -132,7 +132,7 @@ func (p *peer) killOverdue() {
 	defer p.c.mu.Unlock()
 	for _, fence := range killed {
 		if a := p.attempts[fence]; a != nil {
-			a.killedFor = cmp.Or(a.end, orrery.ReasonTimeout)
+			a.killedFor = cmp.Or(a.end, execution.ReasonTimeout)
 		}
 	}
 	for _, fence := range exited {
@@ -144,7 +144,7 @@ func (p *peer) killOverdue() {
 
 // awaitKill waits for a running call of killOverdue, if killOverdue has picked the attempt with this fence. Afterwards,
 // the attempt's killedFor shows whether the agent has killed it.
-func (p *peer) awaitKill(fence orrery.Fence) {
+func (p *peer) awaitKill(fence execution.Fence) {
 	p.c.mu.Lock()
 	a := p.attempts[fence]
 	tried := a != nil && a.killTried
@@ -162,7 +162,7 @@ func (p *peer) awaitKill(fence orrery.Fence) {
 // An attempt that was running according to the journal, but is not listed, is added to listed as lost. For a listed
 // attempt that the agent does not know, reconcile schedules the orders to end and forget it. Each attempt in listed
 // that has ended is passed to [peer.ended], if the agent considered it running or withdrawn.
-func (p *peer) reconcile(conn *connection, listed map[orrery.Fence]*supervisorpb.Held) {
+func (p *peer) reconcile(conn *connection, listed map[execution.Fence]*supervisorpb.Held) {
 	for _, h := range conn.found {
 		fence := supervisor.FenceOf(h)
 		if h.GetEnded() == nil && listed[fence] == nil {
@@ -174,7 +174,7 @@ func (p *peer) reconcile(conn *connection, listed map[orrery.Fence]*supervisorpb
 	for fence, h := range listed {
 		a := p.attempts[fence]
 		if a == nil { // the Executor does not know it, so the leader may run it elsewhere
-			a = &attempt{reported: true, withdrawn: true, forget: true, end: orrery.ReasonRestarted}
+			a = &attempt{reported: true, withdrawn: true, forget: true, end: execution.ReasonRestarted}
 			p.attempts[fence] = a
 			p.markDirty(fence)
 		}

@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // startStray starts an attempt whose command starts a daemon, and then runs the line rest. The daemon has a session of
@@ -49,15 +49,15 @@ func TestStraysAreKilledWithoutCgroups(t *testing.T) {
 	}
 	m.wait(1)
 	m.wait(2)
-	for fence, rest := range map[orrery.Fence]string{3: "sleep 1000", 4: "trap '' TERM; sleep 1000"} {
+	for fence, rest := range map[execution.Fence]string{3: "sleep 1000", 4: "trap '' TERM; sleep 1000"} {
 		pid := m.startStray(uint64(fence), rest, keep)
-		m.End(fence, orrery.ReasonUser)
-		if r := m.wait(fence); r.Reason != orrery.ReasonUser || runs(pid) {
+		m.End(fence, execution.ReasonUser)
+		if r := m.wait(fence); r.Reason != execution.ReasonUser || runs(pid) {
 			t.Errorf("the daemon of %d runs: %t, after %q", fence, runs(pid), r.Output)
 		}
 	}
 	ofTestRun := m.startStray(task.FirstTest, "sleep 1000") // all test runs have the same $ORRERY_FENCE
-	m.End(task.FirstTest, orrery.ReasonUser)
+	m.End(task.FirstTest, execution.ReasonUser)
 	waitGone(t, ofTestRun)
 	for of, pid := range spared {
 		if !runs(pid) {
@@ -89,10 +89,10 @@ func TestTheAgentKillsStraysOfASilentSupervisor_long(t *testing.T) {
 	m.waitStarted(1)
 	m.run(startOf(3, "true")) // the journal now has the earlier groups
 	pause(t, supervisorPID(m.dir))
-	m.End(1, orrery.ReasonUser)
+	m.End(1, execution.ReasonUser)
 	waitGone(t, cancelled)
 	_ = syscall.Kill(supervisorPID(m.dir), syscall.SIGCONT)
-	if r := m.wait(1); r.Reason != orrery.ReasonUser || !runs(spared) {
+	if r := m.wait(1); r.Reason != execution.ReasonUser || !runs(spared) {
 		t.Errorf("%q; the daemon of the other attempt runs: %t", r.Output, runs(spared))
 	}
 }
@@ -116,7 +116,7 @@ func TestAFailureKillsStraysWithoutCgroups(t *testing.T) {
 		{rest: "exit 3", options: map[string]string{"success_codes": "3"}, stays: true},
 		{rest: "exit 1", options: map[string]string{"keep_children": "true"}, stays: true},
 	} {
-		fence := orrery.Fence(i + 2)
+		fence := execution.Fence(i + 2)
 		pid := m.startStray(uint64(fence), c.rest, func(p *actors.StartProcess) { maps.Copy(p.Run.ExecutorConfig, c.options) })
 		output := string(m.wait(fence).Output)
 		if runs(pid) != c.stays || strings.Contains(output, spool.StillRunning) != c.stays ||
@@ -158,7 +158,7 @@ func TestStraysGetTermAndGrace(t *testing.T) {
 			m.Start(p)
 			daemon, _ := os.FindProcess(readPID(t, filepath.Join(dir, "pid")))
 			t.Cleanup(func() { _ = daemon.Kill() })
-			m.End(2, orrery.ReasonUser)
+			m.End(2, execution.ReasonUser)
 			output := string(m.wait(2).Output)
 			for _, line := range []string{"term\n", "command is clean\n", "daemon is clean\n"} {
 				if strings.Count(output, line) != 1 {
@@ -173,7 +173,7 @@ func TestStraysGetTermAndGrace(t *testing.T) {
 				p.Run.ExecutorConfig["command"] = "trap '' TERM; " + strings.Replace(
 					p.Run.ExecutorConfig["command"], "until", "trap - TERM; until", 1)
 			})
-			m.End(3, orrery.ReasonUser)
+			m.End(3, execution.ReasonUser)
 			m.wait(3)
 			waitGone(t, stubborn)
 		})

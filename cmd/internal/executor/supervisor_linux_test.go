@@ -18,11 +18,12 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // An agent that is killed leaves its attempts running, and the next finds them.
@@ -54,8 +55,8 @@ func TestAttemptsOutliveTheAgent(t *testing.T) {
 	} else if string(m.found[1].Ended.Output) != "done\n" {
 		t.Error(m.found[1].Ended)
 	}
-	m.End(1, orrery.ReasonUser)
-	if r := m.wait(1); r.Reason != orrery.ReasonUser {
+	m.End(1, execution.ReasonUser)
+	if r := m.wait(1); r.Reason != execution.ReasonUser {
 		t.Error(r)
 	}
 }
@@ -82,7 +83,7 @@ func TestSupervisorIsKilled(t *testing.T) {
 	m.waitStarted(2)
 	before := supervisorPID(m.dir)
 	_ = syscall.Kill(before, syscall.SIGKILL)
-	if r := m.wait(2); r.Reason != orrery.ReasonRestarted || r.Succeeded {
+	if r := m.wait(2); r.Reason != execution.ReasonRestarted || r.Succeeded {
 		t.Error(r)
 	}
 	waitGone(t, child)
@@ -98,7 +99,8 @@ func TestSupervisorIsKilled(t *testing.T) {
 	}
 	m.Close()
 	again := boot(t, m.dir, "r1")
-	if len(again.found) != 3 || again.found[1].Ended == nil || again.found[1].Ended.Reason != orrery.ReasonRestarted {
+	if len(again.found) != 3 || again.found[1].Ended == nil ||
+		again.found[1].Ended.Reason != execution.ReasonRestarted {
 		t.Error(again.found)
 	}
 	if len(again.Former()) != 1 {
@@ -114,7 +116,7 @@ func TestSupervisorIsTerminated(t *testing.T) {
 	m.waitStarted(1)
 	before := supervisorPID(m.dir)
 	_ = syscall.Kill(before, syscall.SIGTERM)
-	if r := m.wait(1); r.Reason != orrery.ReasonShutdown {
+	if r := m.wait(1); r.Reason != execution.ReasonShutdown {
 		t.Error(r)
 	}
 	// For all the agent knows, an order to an exiting supervisor may have started.
@@ -191,7 +193,7 @@ func TestIdleSupervisorOfAnotherReleaseIsReplaced(t *testing.T) {
 	if supervisorPID(m.dir) != first || len(m.found) != 1 {
 		t.Error("a supervisor was replaced that held an attempt")
 	}
-	m.End(1, orrery.ReasonUser)
+	m.End(1, execution.ReasonUser)
 	m.wait(1)
 	m.Forget(1)
 	m.Start(startOf(2, "true")) // orders are handled in sequence, so the previous one is done too
@@ -279,7 +281,7 @@ func TestManyQuickProcesses(t *testing.T) {
 		m.Start(startOf(fence+1, "exit $((ORRERY_FENCE % 7))"))
 	}
 	eventually(t, "all ends", func() bool { return len(m.ends()) == n })
-	for fence := range orrery.Fence(n) {
+	for fence := range execution.Fence(n) {
 		if r, _ := m.result(fence + 1); r.ExitCode != int(fence+1)%7 {
 			t.Errorf("%d: %v", fence+1, r)
 		}
@@ -295,10 +297,10 @@ func TestEndAll(t *testing.T) {
 	for fence := range uint64(5) {
 		m.Start(startOf(fence+1, "sleep 1000"))
 	}
-	m.EndAll(orrery.ReasonShutdown)
+	m.EndAll(execution.ReasonShutdown)
 	eventually(t, "the ends", func() bool { return len(m.ends()) == 5 && m.Count() == 0 })
-	for fence := range orrery.Fence(5) {
-		if r, _ := m.result(fence + 1); r.Reason != orrery.ReasonShutdown {
+	for fence := range execution.Fence(5) {
+		if r, _ := m.result(fence + 1); r.Reason != execution.ReasonShutdown {
 			t.Error(r)
 		}
 	}
@@ -337,8 +339,8 @@ func TestPortGuarantees(t *testing.T) {
 			t:        t,
 			dir:      dir,
 			marks:    filepath.Join(dir, "marks"),
-			reported: map[orrery.Fence]bool{},
-			over:     map[orrery.Fence]bool{},
+			reported: map[execution.Fence]bool{},
+			over:     map[execution.Fence]bool{},
 		}
 		if err := os.Mkdir(d.marks, 0o700); err != nil {
 			t.Fatal(err)
@@ -346,7 +348,7 @@ func TestPortGuarantees(t *testing.T) {
 		d.m = boot(t, dir, "r1")
 		defer stopSupervisor(t, dir)
 		defer func() { d.m.Close() }()
-		fence := func() orrery.Fence { return orrery.Fence(rapid.IntRange(1, max(1, d.fences)).Draw(rt, "fence")) }
+		fence := func() execution.Fence { return execution.Fence(rapid.IntRange(1, max(1, d.fences)).Draw(rt, "fence")) }
 		for range rapid.IntRange(5, 25).Draw(rt, "steps") {
 			switch rapid.SampledFrom([]string{
 				"start", "start", "start", "again", "end", "lease", "leased", "forget", "reopen", "kill",
@@ -359,7 +361,7 @@ func TestPortGuarantees(t *testing.T) {
 					"sleep 1000",
 					"trap '' TERM; sleep 1000 & wait; sleep 1000",
 				}).Draw(rt, "line")
-				p := d.order(orrery.Fence(d.fences), line)
+				p := d.order(execution.Fence(d.fences), line)
 				p.Leased = rapid.Bool().Draw(rt, "leased")
 				d.m.Start(p)
 			case "again":
@@ -367,7 +369,7 @@ func TestPortGuarantees(t *testing.T) {
 					d.m.Start(d.order(f, "exit 9"))
 				}
 			case "end":
-				d.m.End(fence(), orrery.ReasonUser)
+				d.m.End(fence(), execution.ReasonUser)
 			case "lease":
 				d.m.SetLease(leaseIn(time.Duration(rapid.IntRange(-1000, 3000).Draw(rt, "ms")) * time.Millisecond))
 			case "leased":
@@ -408,12 +410,12 @@ type driver struct {
 	dir      string
 	marks    string
 	fences   int
-	reported map[orrery.Fence]bool
-	over     map[orrery.Fence]bool // forgotten, or lost and never to be asked for again
+	reported map[execution.Fence]bool
+	over     map[execution.Fence]bool // forgotten, or lost and never to be asked for again
 }
 
 // order leaves a mark for each process that begins.
-func (d *driver) order(fence orrery.Fence, line string) actors.StartProcess {
+func (d *driver) order(fence execution.Fence, line string) actors.StartProcess {
 	p := startOf(uint64(fence), fmt.Sprintf("echo $$ >> %s/%d; %s", d.marks, fence, line))
 	p.Grace = 100 * time.Millisecond
 	return p
@@ -424,13 +426,13 @@ func (d *driver) reopen(t *rapid.T) {
 	d.m.Close()
 	d.collect()
 	d.m = boot(d.t, d.dir, "r1")
-	last := orrery.Fence(0)
-	lost := map[orrery.Fence]bool{} // not found: the Executor treats them as over
+	last := execution.Fence(0)
+	lost := map[execution.Fence]bool{} // not found: the Executor treats them as over
 	for fence := range d.fences {
-		lost[orrery.Fence(fence+1)] = true
+		lost[execution.Fence(fence+1)] = true
 	}
 	for _, f := range d.m.found {
-		fence := orrery.Fence(f.Run.GetAttempt().GetFence())
+		fence := execution.Fence(f.Run.GetAttempt().GetFence())
 		if fence <= last {
 			t.Fatalf("found %d after %d", fence, last)
 		}
@@ -457,7 +459,7 @@ func (d *driver) collect() {
 // settle ends everything, and checks that each fence started at most once, that the end of each known
 // one was reported, and that nothing runs.
 func (d *driver) settle(t *rapid.T) {
-	d.m.EndAll(orrery.ReasonUser)
+	d.m.EndAll(execution.ReasonUser)
 	eventually(d.t, "calm", func() bool { return d.m.Count() == 0 })
 	d.reopen(t)
 	if n := d.m.Count(); n != 0 {
@@ -466,7 +468,7 @@ func (d *driver) settle(t *rapid.T) {
 	for fence := range d.fences {
 		b, _ := os.ReadFile(filepath.Join(d.marks, fmt.Sprint(fence+1)))
 		began := strings.Fields(string(b))
-		if !d.reported[orrery.Fence(fence+1)] {
+		if !d.reported[execution.Fence(fence+1)] {
 			t.Fatalf("the end of %d was never reported", fence+1)
 		}
 		if len(began) > 1 {
@@ -521,7 +523,7 @@ func TestTestRunEndsWithItsClient(t *testing.T) {
 	m := newMember(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	r, err := m.TestRun(ctx, startOf(1, "echo begun; sleep 600").Run, func(spool.Record) error { cancel(); return nil })
-	if err != nil || r.Reason != orrery.ReasonUser {
+	if err != nil || r.Reason != execution.ReasonUser {
 		t.Errorf("got %+v, %v", r, err)
 	}
 	m.wantNothingLeft()
@@ -533,7 +535,7 @@ func TestNextAgentEndsTestRun(t *testing.T) {
 		m.Close() // before the order to end it
 		return context.Canceled
 	})
-	if orrery.CodeOf(err) != orrery.Unavailable {
+	if check.CodeOf(err) != check.Unavailable {
 		t.Errorf("got %v", err)
 	}
 	boot(t, m.dir, "r1").wantNothingLeft()

@@ -7,11 +7,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/health"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/message"
 )
 
@@ -22,13 +23,13 @@ import (
 // process is the agent's access to a supervisor that does not answer.
 type process interface {
 	kill(pid int) error
-	killJobs(pid int, fences []orrery.Fence) (killed, exited []orrery.Fence)
-	recorded() (attempts map[orrery.Fence]*supervisorpb.Held, pid int) // see supervisor.Recorded
+	killJobs(pid int, fences []execution.Fence) (killed, exited []execution.Fence)
+	recorded() (attempts map[execution.Fence]*supervisorpb.Held, pid int) // see supervisor.Recorded
 }
 
 // pingInterval is the interval of pings to a supervisor with attempts. A leased attempt must end
 // LeaseMargin before the leader's deadline: enough to notice a dead supervisor.
-const pingInterval = orrery.LeaseMargin / 4
+const pingInterval = job.LeaseMargin / 4
 
 // watch watches the peer's supervisors until stop is called. The lease has a goroutine of its own, because the other
 // checks may block on the disk.
@@ -203,7 +204,7 @@ func (a *attempt) limit(timeout, grace time.Duration) {
 }
 
 // stop notes that the attempt must end within its grace.
-func (a *attempt) stop(reason orrery.Reason) {
+func (a *attempt) stop(reason execution.Reason) {
 	a.end = reason
 	by := time.Now().Add(a.grace)
 	if a.overdueAt.IsZero() || by.Before(a.overdueAt) {

@@ -5,16 +5,17 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/link"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 // serveWorkers adds the routes of package link. They are a protocol between agents, so the OpenAPI document omits them.
 // A link is no call: it has a key instead of a token, lasts for months, and has its own limits.
 func (a *API) serveWorkers() {
-	a.admissions = admissionLimits{newGuesses(), newRates(admissionsPerSecond, orrery.MaxRemoteWorkers)}
+	a.admissions = admissionLimits{newGuesses(), newRates(admissionsPerSecond, placement.MaxRemoteWorkers)}
 	a.mux.Handle("POST "+link.Path, a.handle(operation{
 		method:  "POST",
 		path:    link.Path,
@@ -61,7 +62,7 @@ func admitWorker(c *call) error {
 		return c.send(http.StatusOK)
 	}
 	reason := link.ReasonLater
-	if code := orrery.CodeOf(err); code == orrery.Invalid || code == orrery.Forbidden || code == orrery.Conflict {
+	if code := check.CodeOf(err); code == check.Invalid || code == check.Forbidden || code == check.Conflict {
 		reason = link.ReasonDenied
 		c.errorText = err.Error()
 		c.logSession(store.ActionAdmitWorker)
@@ -82,11 +83,11 @@ func tryAdmission(c *call) (err error) {
 	if err := c.decodeBody(&applied); err != nil {
 		return err
 	}
-	if err := orrery.CheckMemberName(applied.Name); err != nil {
-		return orrery.Invalidf("node-name %.130q: %v", applied.Name, err)
+	if err := check.MemberName(applied.Name); err != nil {
+		return check.Invalidf("node-name %.130q: %v", applied.Name, err)
 	}
 	if len(applied.KeyHash) != sha256.Size {
-		return orrery.Invalidf("key_hash: expected the SHA-256 of the worker's key")
+		return check.Invalidf("key_hash: expected the SHA-256 of the worker's key")
 	}
 	return c.client().AdmitWorker(applied.Name, applied.KeyHash)
 }
@@ -106,11 +107,11 @@ func findWorkerToken(c *call) (caller, error) {
 	switch {
 	case who.Name == "":
 		if token, err := c.api.gateway.AsMember(c.r.Context()).TokenOnLeader(hash[:]); err != nil || token != nil {
-			return who, orrery.Errorf(orrery.Unavailable, "the token cannot be checked until the cluster has a leader")
+			return who, check.Errorf(check.Unavailable, "the token cannot be checked until the cluster has a leader")
 		}
 		return who, c.challenge("the cluster does not know the token: " + newWorkerToken)
 	case !who.worker:
-		return who, orrery.Errorf(orrery.Forbidden, "the token %q does not have the role worker: %s",
+		return who, check.Errorf(check.Forbidden, "the token %q does not have the role worker: %s",
 			who.Name, newWorkerToken)
 	case !time.Now().Before(who.expires):
 		return who, c.challenge(who.describeExpiry())

@@ -36,20 +36,20 @@ func TestApplyIsAtomic(t *testing.T) {
 		want   string // the jobs afterwards, with their versions
 	}{
 		"a child and its other parent each lose a parent": {
-			[]string{job("e", "true"), after("c", "e"), after("d", "c", "e")},
-			`[` + job("c", "true") + `,` + after("d", "c") + `]`, 200, "c2 d2 e1",
+			[]string{jobJSON("e", "true"), after("c", "e"), after("d", "c", "e")},
+			`[` + jobJSON("c", "true") + `,` + after("d", "c") + `]`, 200, "c2 d2 e1",
 		},
 		"two jobs change parents together": {
-			[]string{job("e", "true"), job("f", "true"), after("c", "e"), after("d", "c", "e")},
+			[]string{jobJSON("e", "true"), jobJSON("f", "true"), after("c", "e"), after("d", "c", "e")},
 			`[` + after("c", "f") + `,` + after("d", "c", "f") + `]`, 200, "c2 d2 e1 f1",
 		},
 		"a job in the way is pruned": {
-			[]string{job("e", "true"), after("c", "e"), after("d", "c", "e")},
-			`{"prune":true,"jobs":[` + job("e", "true") + `,` + job("c", "true") + `]}`, 200, "c2 e1",
+			[]string{jobJSON("e", "true"), after("c", "e"), after("d", "c", "e")},
+			`{"prune":true,"jobs":[` + jobJSON("e", "true") + `,` + jobJSON("c", "true") + `]}`, 200, "c2 e1",
 		},
 		"a job of no list is in the way": {
-			[]string{job("e", "true"), after("c", "e"), after("d", "c", "e")},
-			`[` + job("a", "true") + `,` + job("c", "true") + `]`, 400, "c1 d1 e1",
+			[]string{jobJSON("e", "true"), after("c", "e"), after("d", "c", "e")},
+			`[` + jobJSON("a", "true") + `,` + jobJSON("c", "true") + `]`, 400, "c1 d1 e1",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -70,11 +70,11 @@ func TestApplyIsAtomic(t *testing.T) {
 // A concurrent edit of a job is not overwritten, and the rest of the list is not applied either.
 func TestApplyDetectsConcurrentEdits(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true")).want(201, "")
 	for name, there := range map[string]string{"changed": "a", "created": "b"} {
 		before := w.a.versions()
-		w.a.before = func() { w.b.ask("POST", "/v1/jobs", job(there, "say "+name)).want(201, "") }
-		w.a.ask("POST", "/v1/jobs:apply", `[`+job("a", "false")+`,`+job("b", "false")+`,`+job("c", "false")+`]`).
+		w.a.before = func() { w.b.ask("POST", "/v1/jobs", jobJSON(there, "say "+name)).want(201, "") }
+		w.a.ask("POST", "/v1/jobs:apply", `[`+jobJSON("a", "false")+`,`+jobJSON("b", "false")+`,`+jobJSON("c", "false")+`]`).
 			want(409, "nothing was changed: job \""+there+"\"")
 		if after := w.a.versions(); after == before || strings.Contains(after, "c") {
 			t.Errorf("%s: %s, and before %s", name, after, before)
@@ -88,24 +88,24 @@ func TestApplyDetectsConcurrentEdits(t *testing.T) {
 func TestApplyRetryUndoesNothing(t *testing.T) {
 	long := make([]string, 700)
 	for i := range long {
-		long[i] = job(fmt.Sprintf("a%03d", i), "true", fmt.Sprintf(`"description":%q`, strings.Repeat("x", 500)))
+		long[i] = jobJSON(fmt.Sprintf("a%03d", i), "true", fmt.Sprintf(`"description":%q`, strings.Repeat("x", 500)))
 	}
 	for name, list := range map[string]string{
-		"a list": `{"prune":true,"jobs":[` + job("a", "true") + `,` + after("b", "a") + `]}`,
-		"a long one": `{"prune":true,"jobs":[` + job("a", "true") + `,` +
+		"a list": `{"prune":true,"jobs":[` + jobJSON("a", "true") + `,` + after("b", "a") + `]}`,
+		"a long one": `{"prune":true,"jobs":[` + jobJSON("a", "true") + `,` +
 			after("b", "a") + `,` + strings.Join(long, ",") + `]}`,
 	} {
 		for _, there := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, there), func(t *testing.T) {
 				m := newWorld(t).a
-				m.ask("POST", "/v1/jobs", job("old", "true")).want(201, "")
+				m.ask("POST", "/v1/jobs", jobJSON("old", "true")).want(201, "")
 				if there {
 					m.ask("POST", "/v1/jobs:apply", list).want(200, "")
 				}
 				first := changesOf(m.ask("POST", "/v1/jobs:apply", list, "Idempotency-Key: k").want(200, ""))
-				m.ask("POST", "/v1/jobs", job("b", "false")).want(201, "")
-				m.ask("POST", "/v1/jobs", job("new", "true")).want(201, "")
-				m.ask("POST", "/v1/jobs", job("old", "true")).want(201, "")
+				m.ask("POST", "/v1/jobs", jobJSON("b", "false")).want(201, "")
+				m.ask("POST", "/v1/jobs", jobJSON("new", "true")).want(201, "")
+				m.ask("POST", "/v1/jobs", jobJSON("old", "true")).want(201, "")
 				m.ask("DELETE", "/v1/jobs/a", "").want(200, "")
 				is := m.versions()
 				for _, also := range []string{"", "pause"} {

@@ -3,9 +3,9 @@ package httpapi
 import (
 	"net/http"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -61,7 +61,7 @@ func listAttention(c *call, q attentionParams) error {
 		return c.replyList(all, len(all), err)
 	}
 	if q.Job != "" || len(q.Of) > status.MaxPage {
-		return orrery.Invalidf("of: expected at most %d jobs, and no parameter job", status.MaxPage)
+		return check.Invalidf("of: expected at most %d jobs, and no parameter job", status.MaxPage)
 	}
 	all, err := c.api.reporter.AttentionOfPage(c.client(), q.Of)
 	return c.replyList(all, len(all), err)

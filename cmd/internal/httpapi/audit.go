@@ -8,10 +8,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -112,7 +113,7 @@ func (c *call) record(action, about, scope string) error {
 	ctx, cancel := context.WithTimeout(c.r.Context(), auditTimeout)
 	defer cancel()
 	err := c.client().WithContext(ctx).Note(action, about, scope)
-	if err != nil && orrery.CodeOf(err) != orrery.Forbidden && c.r.Context().Err() == nil {
+	if err != nil && check.CodeOf(err) != check.Forbidden && c.r.Context().Err() == nil {
 		c.warn("this may be missing from the audit log: " + err.Error())
 		return nil
 	}
@@ -150,7 +151,7 @@ func (c *call) logAudit(when string, more ...slog.Attr) {
 // logAuditIn is logAudit for an action in a scope. Without one, it names the caller's if there is only one.
 func (c *call) logAuditIn(scope, when string, more ...slog.Attr) {
 	line := slog.NewRecord(time.Now(), slog.LevelInfo, "audit", 0)
-	if own := c.who.Rights.Where(orrery.RolePing); scope == "" && len(own) == 1 && own[0] != orrery.AllScopes {
+	if own := c.who.Rights.Where(access.RolePing); scope == "" && len(own) == 1 && own[0] != access.AllScopes {
 		scope = own[0]
 	}
 	attrs := append(make([]slog.Attr, 0, 10+len(more)),
@@ -180,7 +181,7 @@ func (c *call) logAuditIn(scope, when string, more ...slog.Attr) {
 
 // roleIn returns the name of the caller's role in a scope, or "" if it has none there.
 func (who caller) roleIn(scope string) string {
-	if role := max(who.Rights[scope], who.Rights[orrery.AllScopes]); role != 0 {
+	if role := max(who.Rights[scope], who.Rights[access.AllScopes]); role != 0 {
 		return role.String()
 	}
 	return ""

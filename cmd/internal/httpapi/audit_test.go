@@ -56,10 +56,10 @@ func wantList(t *testing.T, what string, got []string, want ...string) {
 func TestAuditLog(t *testing.T) {
 	w := raisedWorld(t, withTokens)
 	write := with("write")
-	w.a.ask("POST", "/v1/jobs?runoncreate", job("one", "true"), write).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("one", "false"), write).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("refused", "true"), with("read")).want(403, "")
-	w.a.ask("POST", "/v1/jobs:apply?prune", "["+job("two", "true")+"]", write).want(200, "")
+	w.a.ask("POST", "/v1/jobs?runoncreate", jobJSON("one", "true"), write).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("one", "false"), write).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("refused", "true"), with("read")).want(403, "")
+	w.a.ask("POST", "/v1/jobs:apply?prune", "["+jobJSON("two", "true")+"]", write).want(200, "")
 	w.restore("three", write)
 	w.b.ask("DELETE", "/v1/jobs/three", "", write, "Idempotency-Key: k").want(200, "")
 	w.b.ask("DELETE", "/v1/jobs/three", "", write, "Idempotency-Key: k").want(200, "")
@@ -83,7 +83,7 @@ func TestAuditLog(t *testing.T) {
 func TestAuditLogFiltersAndPaging(t *testing.T) {
 	w := raisedWorld(t)
 	for _, name := range []string{"a", "b", "c"} {
-		w.a.ask("POST", "/v1/jobs", job(name, "true")).want(201, "")
+		w.a.ask("POST", "/v1/jobs", jobJSON(name, "true")).want(201, "")
 	}
 	rows := as[[]api.AuditRow](w.b.ask("GET", "/v1/audit?job=b", "").want(200, ""))
 	if len(rows) != 1 {
@@ -139,8 +139,8 @@ func withErrorsOnly(l *witness.Log) func(*httpapi.Options) {
 func TestWritesAreLoggedBeforeAndAfter(t *testing.T) {
 	log := &witness.Log{}
 	w := newWorld(t, withErrorsOnly(log))
-	w.a.ask("POST", "/v1/jobs", job("one", "true")).want(201, "")
-	w.a.ask("POST", "/v1/jobs:apply?prune", "["+job("two", "true")+"]").want(200, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("one", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs:apply?prune", "["+jobJSON("two", "true")+"]").want(200, "")
 	w.b.ask("POST", "/v1/snapshot", "older").want(200, "")
 	w.a.ask("GET", "/v1/audit", "").want(200, "")
 	eventually(t, "all is logged", func() bool { return len(of(log, "path=/v1/snapshot")) == 2 })
@@ -167,7 +167,9 @@ func TestWriteIsLoggedAfterDisconnect(t *testing.T) {
 		<-gone
 		return nil
 	}
-	r, err := http.NewRequestWithContext(ctx, "POST", w.a.outer.URL+"/v1/jobs", strings.NewReader(job("one", "true")))
+	r, err := http.NewRequestWithContext(
+		ctx, "POST", w.a.outer.URL+"/v1/jobs", strings.NewReader(jobJSON("one", "true")),
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -213,7 +215,7 @@ func (w *world) restore(name, token string) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	_, _ = file.Write([]byte("[" + job(name, "true") + "]"))
+	_, _ = file.Write([]byte("[" + jobJSON(name, "true") + "]"))
 	_ = form.Close()
 	w.a.ask("POST", "/v1/restore", body.String(), token, "Content-Type: "+form.FormDataContentType()).
 		want(200, "success create "+name)

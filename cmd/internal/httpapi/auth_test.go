@@ -11,11 +11,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
+	"github.com/orrery-scheduler/orrery/internal/access"
 )
 
 func tokens(t testing.TB, lines ...string) []auth.Token {
@@ -131,7 +131,7 @@ func TestWildcardOriginNeedsTokens(t *testing.T) {
 	if r := w.a.ask("GET", "/v1/jobs", "", page); r.header.Get("Access-Control-Allow-Origin") != "" {
 		t.Errorf("%v", r.header)
 	}
-	w.a.ask("POST", "/v1/jobs", job("a", "true"), page).want(403, "another origin")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true"), page).want(403, "another origin")
 }
 
 // Revoking a token ends its streams, on the server and on a member that forwards them.
@@ -145,7 +145,7 @@ func TestRevokingATokenEndsItsStreams(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, func(o *httpapi.Options) { o.Tokens = tokens(t, line("write")) })
 			authorization := "Authorization: Bearer " + secret
-			w.a.ask("POST", "/v1/jobs", job("long", "hang on"), authorization).want(201, "")
+			w.a.ask("POST", "/v1/jobs", jobJSON("long", "hang on"), authorization).want(201, "")
 			id := w.a.ask("POST", "/v1/jobs/long", "", authorization).want(200, "").header.Get("X-Orrery-Execution")
 			for _, m := range []*member{w.a, w.b} {
 				events := m.listen("/v1/events", authorization)
@@ -269,23 +269,23 @@ func TestPruningHasAScope(t *testing.T) {
 		}
 	}
 	const a, b = `,"scope":"a","prune_scope":true`, `,"scope":"b","prune_scope":true`
-	apply("", job("plain", "true"), job("other", "true")).want(200, "")
-	apply(a, job("a1", "true"), job("a2", "true")).want(200, "")
-	apply(b, job("b1", "true")).want(200, "")
+	apply("", jobJSON("plain", "true"), jobJSON("other", "true")).want(200, "")
+	apply(a, jobJSON("a1", "true"), jobJSON("a2", "true")).want(200, "")
+	apply(b, jobJSON("b1", "true")).want(200, "")
 	want("each has its own", "", "a1", "a2", "b1", "other", "plain")
 	want("which can be listed", "?metadata[orrery/scope]=a", "a1", "a2")
 
-	apply(a, job("a1", "true")).want(200, `"name":"a2","action":"delete"`)
-	apply(`,"prune":true`, job("plain", "true")).want(200, `"name":"other","action":"delete"`)
+	apply(a, jobJSON("a1", "true")).want(200, `"name":"a2","action":"delete"`)
+	apply(`,"prune":true`, jobJSON("plain", "true")).want(200, `"name":"other","action":"delete"`)
 	want("each list prunes only its scope", "", "a1", "b1", "plain")
 
-	apply("", job("a1", "false")).want(200, `"fields":["executor_config"]`)
+	apply("", jobJSON("a1", "false")).want(200, `"fields":["executor_config"]`)
 	want("who says nothing of scopes changes none", "?metadata[orrery/scope]=a", "a1")
-	apply(b, job("b1", "true"), job("a1", "true")).want(409, `job "a1": it belongs to scope "a"`)
-	apply(b, job("b1", "true"), job("a1", "true", `"metadata":{"orrery/scope":"b"}`)).
+	apply(b, jobJSON("b1", "true"), jobJSON("a1", "true")).want(409, `job "a1": it belongs to scope "a"`)
+	apply(b, jobJSON("b1", "true"), jobJSON("a1", "true", `"metadata":{"orrery/scope":"b"}`)).
 		want(200, `"fields":["metadata","executor_config"]`)
 	want("a job is taken over", "?metadata[orrery/scope]=b", "a1", "b1")
-	apply(b, job("plain", "true")).want(200, "")
+	apply(b, jobJSON("plain", "true")).want(200, "")
 	want("and so is one that had none", "?metadata[orrery/scope]=b", "plain")
 
 	apply("", `{"name":"child","parent_job":"plain","executor":"shell","executor_config":{"command":"true"}}`).
@@ -296,7 +296,7 @@ func TestPruningHasAScope(t *testing.T) {
 	w.a.ask(
 		"POST",
 		"/v1/jobs:plan?scope=b&prune_scope",
-		"["+job("plain", "true", `"metadata":{"orrery/scope":"a"}`)+"]",
+		"["+jobJSON("plain", "true", `"metadata":{"orrery/scope":"a"}`)+"]",
 	).want(400, `has scope "a", but the list has scope "b"`)
 }
 
@@ -310,22 +310,22 @@ func TestRolesOfTheConfiguration(t *testing.T) {
 		}
 		for _, credential := range []struct {
 			token string
-			role  orrery.Role
+			role  access.Role
 		}{
-			{"", orrery.RoleNone},
-			{"wrong", orrery.RoleNone},
-			{secret + "read", orrery.RoleRead},
-			{secret + "run", orrery.RoleRun},
-			{secret + "write", orrery.RoleWrite},
-			{secret + "admin", orrery.RoleAdmin},
+			{"", access.RoleNone},
+			{"wrong", access.RoleNone},
+			{secret + "read", access.RoleRead},
+			{secret + "run", access.RoleRun},
+			{secret + "write", access.RoleWrite},
+			{secret + "admin", access.RoleAdmin},
 		} {
 			for _, m := range []*member{w.a, w.b} {
 				from++
 				// Each has its own allowance of guesses.
 				code := m.begins(op, credential.token, fmt.Sprintf("192.0.%d.%d:1", from/250, from%250))
 				let := code != http.StatusUnauthorized && code != http.StatusForbidden
-				want := op.Public || credential.role >= max(op.Role, orrery.RoleRead)
-				if let != want || (!let && (code == http.StatusUnauthorized) != (credential.role == orrery.RoleNone)) {
+				want := op.Public || credential.role >= max(op.Role, access.RoleRead)
+				if let != want || (!let && (code == http.StatusUnauthorized) != (credential.role == access.RoleNone)) {
 					t.Errorf("%s %s on %s with %q: %d, and it needs %s",
 						op.Method, op.Path, m.name, credential.token, code, op.Role)
 				}
@@ -403,7 +403,7 @@ func TestEachOperationNeedsARole(t *testing.T) {
 			t.Errorf("%s needs %s: is that meant?", name, op.Role)
 		}
 		changes := op.Method != http.MethodGet && !slices.Contains(reads, name)
-		if changes && op.Role <= orrery.RoleRead {
+		if changes && op.Role <= access.RoleRead {
 			t.Errorf("%s needs %s: a write needs more", name, op.Role)
 		}
 	}

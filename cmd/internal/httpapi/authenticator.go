@@ -14,10 +14,11 @@ import (
 	"golang.org/x/sync/semaphore"
 	"golang.org/x/time/rate"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // Authenticator identifies the callers of the API, and ends calls whose rights are revoked. Its exported methods may be
@@ -109,7 +110,7 @@ func (a *Authenticator) identify(c *call) (err error) {
 	if isSet(c.r.Header.Values(headerReadOnly)) {
 		who.Rights = maps.Clone(who.Rights)
 		for scope, role := range who.Rights {
-			who.Rights[scope] = min(role, orrery.RoleRead)
+			who.Rights[scope] = min(role, access.RoleRead)
 		}
 	}
 	c.who = who
@@ -117,17 +118,17 @@ func (a *Authenticator) identify(c *call) (err error) {
 }
 
 // require refuses a caller that lacks a role.
-func (c *call) require(needs access) error {
+func (c *call) require(needs requirement) error {
 	where := "the whole cluster (scope *)"
 	switch rights := c.who.Rights.Narrow(needs.role, c.who.Within); {
-	case needs.reach < someScope, rights.May(needs.role, orrery.AllScopes), needs.reach == someScope && len(rights) > 0:
+	case needs.reach < someScope, rights.May(needs.role, access.AllScopes), needs.reach == someScope && len(rights) > 0:
 		return nil
 	case c.who.Within != "":
 		where = "scope " + c.who.Within
 	case needs.reach == someScope:
 		where = "some scope"
 	}
-	return orrery.Errorf(orrery.Forbidden, "%s %s needs the role %s in %s; %s",
+	return check.Errorf(check.Forbidden, "%s %s needs the role %s in %s; %s",
 		c.r.Method, c.op.path, needs.role, where, c.who.Describe())
 }
 
@@ -159,7 +160,7 @@ func (a *Authenticator) authenticate(c *call) (who caller, err error) {
 func (a *Authenticator) findToken(c *call, presented string) (caller, error) {
 	who, err := a.findAnyToken(c, presented)
 	if who.worker {
-		return caller{}, orrery.Errorf(orrery.Forbidden, "the token %q only admits remote workers: put it in a worker's connect-token-file, and call the API with a token of another role",
+		return caller{}, check.Errorf(check.Forbidden, "the token %q only admits remote workers: put it in a worker's connect-token-file, and call the API with a token of another role",
 			who.Name)
 	}
 	return who, err

@@ -20,7 +20,7 @@ func withJobs(b *testing.B, n int, more ...string) *world {
 	for from := 0; from < n; from += 1000 {
 		var jobs []string
 		for i := from; i < min(n, from+1000); i++ {
-			jobs = append(jobs, job(
+			jobs = append(jobs, jobJSON(
 				fmt.Sprintf("job-%06d", i),
 				"/usr/local/bin/backup --all --quiet",
 				append(more,
@@ -83,7 +83,7 @@ func BenchmarkPutJob(b *testing.B) {
 	w := newWorld(b)
 	b.SetParallelism(16)
 	b.RunParallel(func(pb *testing.PB) {
-		body := job("a", "true")
+		body := jobJSON("a", "true")
 		for i := 0; pb.Next(); i++ {
 			answer := httptest.NewRecorder()
 			w.a.api.ServeHTTP(answer, httptest.NewRequest(

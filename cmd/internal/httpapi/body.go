@@ -9,10 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/plan"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // body reads the body and converts it to UTF-8, since users upload files in various encodings.
@@ -22,7 +23,7 @@ func (c *call) body() ([]byte, error) {
 		return nil, err
 	}
 	if body, err = text.Decode(body); err != nil {
-		return nil, orrery.Invalidf("Unable to parse payload: %v", err)
+		return nil, check.Invalidf("Unable to parse payload: %v", err)
 	}
 	return body, nil
 }
@@ -51,7 +52,7 @@ func (c *call) decodeExactBody(into any) error {
 	}
 	unknown, err := c.decodeKnown(into)
 	if len(unknown) > 0 {
-		return orrery.Invalidf("unknown fields: %s", strings.Join(unknown, ", "))
+		return check.Invalidf("unknown fields: %s", strings.Join(unknown, ", "))
 	}
 	return err
 }
@@ -62,11 +63,11 @@ func (c *call) decodeKnown(into any) (unknown []string, err error) {
 		return nil, err
 	}
 	if err := definition.CheckValues(body); err != nil {
-		return nil, orrery.Invalidf("Unable to parse payload: %v", err)
+		return nil, check.Invalidf("Unable to parse payload: %v", err)
 	}
 	unknown, err = definition.Decode(body, into)
 	if err != nil {
-		return nil, orrery.Invalidf("Unable to parse payload: %v", err)
+		return nil, check.Invalidf("Unable to parse payload: %v", err)
 	}
 	return unknown, nil
 }
@@ -91,7 +92,7 @@ func (c *call) values() (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return orrery.ParseValues(body)
+	return job.ParseValues(body)
 }
 
 // A body must make progress: at least minProgress bytes within stallTimeout. Its total time is not limited.

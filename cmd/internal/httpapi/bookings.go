@@ -1,9 +1,9 @@
 package httpapi
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -135,7 +135,7 @@ type searchBookingsParams struct {
 
 func searchBookings(c *call, q searchBookingsParams) error {
 	if q.Search == "" {
-		return orrery.Invalidf(
+		return check.Invalidf(
 			"search: missing: expected a key or part of one; /v1/jobs/{job}/bookings lists those of a job",
 		)
 	}

@@ -68,7 +68,7 @@ func TestSessionHasTheRightsOfItsToken(t *testing.T) {
 			t.Errorf("%+v", s)
 		}
 		m.page("GET", "/v1/jobs", "", cookie).want(200, "[]")
-		m.page("POST", "/v1/jobs", job("a", "true"), cookie).want(403, `\"runner\" has run in *`)
+		m.page("POST", "/v1/jobs", jobJSON("a", "true"), cookie).want(403, `\"runner\" has run in *`)
 		m.page("POST", "/v1/jobs/a", "", cookie, "Origin: http://localhost:81").want(403, "another origin")
 		// A proxy's password.
 		m.page("GET", "/v1/jobs", "", cookie, "Authorization: Basic cHJveHk6cGFzc3dvcmQ=").want(200, "[]")
@@ -131,7 +131,7 @@ func TestActiveSessionIsRenewed(t *testing.T) {
 func TestSessionExpiryEndsItsStreams(t *testing.T) {
 	w := newWorld(t, withTokens, withKey)
 	runner := tokens(t, auth.TokenLine("runner", "run", secret+"run"))[0]
-	w.a.ask("POST", "/v1/jobs", job("long", "hang on"), "Authorization: Bearer "+secret+"write").want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("long", "hang on"), "Authorization: Bearer "+secret+"write").want(201, "")
 	for _, m := range []*member{w.a, w.b} {
 		cookie := w.a.api.CookieUntil(runner, "localhost", time.Now().Add(300*time.Millisecond))
 		m.page("POST", "/v1/jobs/long?wait=1h", "", cookie).want(401, "session expired")

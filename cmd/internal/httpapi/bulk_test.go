@@ -21,7 +21,7 @@ func (m *member) bulk(body string, headers ...string) api.BulkDone {
 func TestBulkActsOnSelectedJobs(t *testing.T) {
 	w := newWorld(t)
 	for n := range 5 {
-		w.a.ask("POST", "/v1/jobs", job(fmt.Sprintf("j%d", n), "true", `"owner":"Anna"`)).want(201, "")
+		w.a.ask("POST", "/v1/jobs", jobJSON(fmt.Sprintf("j%d", n), "true", `"owner":"Anna"`)).want(201, "")
 	}
 	eventually(t, "the state is raised", func() bool {
 		return w.a.ask("DELETE", "/v1/jobs/j4/executions", "").status == 200
@@ -56,9 +56,9 @@ func TestBulkActsOnSelectedJobs(t *testing.T) {
 // Jobs that need each other are deleted together, whatever the order.
 func TestBulkDeletesChains(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true")).want(201, "")
 	for _, pair := range []string{"ab", "bc", "cd"} {
-		w.a.ask("POST", "/v1/jobs", job(pair[1:], "true", `"schedule":""`, fmt.Sprintf(`"parent_job":%q`, pair[:1]))).
+		w.a.ask("POST", "/v1/jobs", jobJSON(pair[1:], "true", `"schedule":""`, fmt.Sprintf(`"parent_job":%q`, pair[:1]))).
 			want(201, "")
 	}
 	if gone := w.a.bulk(`{"action":"delete","jobs":["a","b"]}`); outcomes(gone) != "a-conflict b-conflict" {
@@ -73,8 +73,8 @@ func TestBulkDeletesChains(t *testing.T) {
 // A retry with the same key gets the same response, and nothing is done twice.
 func TestBulkIsDoneOnceForEachKey(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("b", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("b", "true")).want(201, "")
 	for _, body := range []string{`{"action":"run","jobs":["a","b"]}`, `{"action":"delete","filter":"","expected":2}`} {
 		first, again := w.a.bulk(body, "Idempotency-Key: "+body[11:14]), w.a.bulk(body, "Idempotency-Key: "+body[11:14])
 		if first.Done != 2 || fmt.Sprint(first) != fmt.Sprint(again) {
@@ -89,7 +89,7 @@ func TestAnyMemberRepeatsAFilteredBulk(t *testing.T) {
 	var want []string
 	for n := range 300 { // with long names: their list needs more than one entry of the log
 		name := fmt.Sprintf("%0120x", sha512.Sum512(fmt.Append(nil, n)))[:120]
-		w.a.ask("POST", "/v1/jobs", job(name, "true", `"owner":"Anna"`)).want(201, "")
+		w.a.ask("POST", "/v1/jobs", jobJSON(name, "true", `"owner":"Anna"`)).want(201, "")
 		want = append(want, name+"+")
 	}
 	slices.Sort(want)
@@ -160,50 +160,50 @@ func (m *member) pauseWrites() {
 func TestPauseOfWrites(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "true", `"schedule":"@every 1s"`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true", `"schedule":"@every 1s"`)).want(201, "")
 	w.b.ask("GET", "/v1/pause", "").want(200, `{"paused":false}`)
 	w.a.pauseWrites()
 	w.a.ask("GET", "/v1/pause", "").want(200, `{"paused":true}`)
 	w.a.ask("GET", "/v1/schedule", "").want(200, `{"paused":false}`)
 	for _, write := range []reply{
-		w.a.ask("POST", "/v1/jobs", job("b", "true")),
-		w.a.ask("PATCH", "/v1/jobs", job("a", "true")),
-		w.a.ask("PUT", "/v1/jobs/a", job("a", "true")),
-		restore(w.a, "file", "["+job("b", "true")+"]"),
+		w.a.ask("POST", "/v1/jobs", jobJSON("b", "true")),
+		w.a.ask("PATCH", "/v1/jobs", jobJSON("a", "true")),
+		w.a.ask("PUT", "/v1/jobs/a", jobJSON("a", "true")),
+		restore(w.a, "file", "["+jobJSON("b", "true")+"]"),
 	} {
 		if write.want(503, "New job submissions are currently paused").header.Get("Retry-After") == "" {
 			t.Error("no Retry-After")
 		}
 	}
 	const problems = "Accept: application/problem+json"
-	is := job("a", "true", `"schedule":"@every 1s"`)
-	r := w.a.ask("POST", "/v1/jobs:apply", "["+is+","+job("b", "true")+"]", problems).
+	is := jobJSON("a", "true", `"schedule":"@every 1s"`)
+	r := w.a.ask("POST", "/v1/jobs:apply", "["+is+","+jobJSON("b", "true")+"]", problems).
 		want(503, "orrery resume --writes")
 	if r.header.Get("Retry-After") != "60" || strings.Contains(r.body, " of ") {
 		t.Errorf("again after %s s: %s", r.header.Get("Retry-After"), r.body)
 	}
 	w.a.ask("POST", "/v1/jobs:apply", "["+is+"]").want(200, `"applied":true`) // already paused
-	w.a.ask("POST", "/v1/jobs", job("b", "true"), problems).want(503, "orrery resume --writes")
+	w.a.ask("POST", "/v1/jobs", jobJSON("b", "true"), problems).want(503, "orrery resume --writes")
 	w.a.ask("POST", "/v1/jobs/a/run", "").want(200, "")
 	before := as[api.Job](w.a.ask("GET", "/v1/jobs/a", "")).SuccessCount
 	eventually(t, "the schedule continues", func() bool {
 		return as[api.Job](w.a.ask("GET", "/v1/jobs/a", "")).SuccessCount > before+1
 	})
 	w.a.ask("POST", "/v1/unpause", "").want(200, `{"paused":false}`)
-	w.a.ask("POST", "/v1/jobs", job("b", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("b", "true")).want(201, "")
 }
 
 func TestPauseOfTheSchedule(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "true", `"schedule":"@every 1s"`, `"misfire":"skip"`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true", `"schedule":"@every 1s"`, `"misfire":"skip"`)).want(201, "")
 	w.a.pauseWrites()
 	w.a.ask("POST", "/v1/unpause", "").want(200, "")
 	w.a.ask("POST", "/v1/schedule/pause", "").want(200, `{"paused":true}`)
 	w.b.ask("GET", "/v1/schedule", "").want(200, `{"paused":true}`)
 	w.a.ask("GET", "/v1/pause", "").want(200, `{"paused":false}`)
 	next := func() time.Time { return as[api.Job](w.a.ask("GET", "/v1/jobs/a", "")).Next }
-	w.a.ask("POST", "/v1/jobs", job("b", "true")).want(201, "") // only the schedule is paused
+	w.a.ask("POST", "/v1/jobs", jobJSON("b", "true")).want(201, "") // only the schedule is paused
 	eventually(t, "a due time passes", func() bool { return next().Before(time.Now().Add(-time.Second)) })
 	w.a.ask("POST", "/v1/schedule/resume", "").want(200, `{"paused":false}`)
 	eventually(t, "the schedule continues", func() bool { return next().After(time.Now()) })
@@ -217,14 +217,25 @@ func TestOlderStateVersion(t *testing.T) {
 	for _, path := range []string{"/v1/pause", "/v1/schedule"} {
 		w.a.ask("GET", path, "").want(200, `{"paused":true}`)
 	}
-	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(503, "New job submissions are currently paused")
-	restore(w.a, "file", "["+job("a", "true")+"]").want(503, "New job submissions are currently paused")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true")).want(503, "New job submissions are currently paused")
+	restore(w.a, "file", "["+jobJSON("a", "true")+"]").want(503, "New job submissions are currently paused")
 	w.a.ask("POST", "/v1/unpause", "").want(200, "")
 	w.a.ask("GET", "/v1/schedule", "").want(200, `{"paused":false}`)
 	result := lines(restore(
 		w.a,
 		"file",
-		"["+job("a", "true", `"success_count":7`)+","+job("b", "true", `"success_count":7`)+","+job("c", "true")+"]",
+		"["+jobJSON(
+			"a",
+			"true",
+			`"success_count":7`,
+		)+","+jobJSON(
+			"b",
+			"true",
+			`"success_count":7`,
+		)+","+jobJSON(
+			"c",
+			"true",
+		)+"]",
 	))
 	for i, want := range []string{
 		"success create a (counters dropped: ",

@@ -10,10 +10,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // Orrery's own headers.
@@ -92,7 +92,7 @@ func (c *call) setFreshness() error {
 	if seen := c.params.MinIndex; seen != "" {
 		index, err := strconv.ParseUint(seen, 10, 64)
 		if err != nil {
-			return orrery.Invalidf("%s %q: expected the value from an earlier response", headerIndex, seen)
+			return check.Invalidf("%s %q: expected the value from an earlier response", headerIndex, seen)
 		}
 		c.freshness.MinIndex.Store(index)
 	}

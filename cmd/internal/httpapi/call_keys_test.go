@@ -15,7 +15,7 @@ func TestAKeyThatCannotVerifyIsRefused(t *testing.T) {
 	for _, key := range []string{"whsec_ab+/", "whsec_OfStripe1", "two words"} {
 		w.a.ask("PUT", "/v1/secrets/hook", `{"value":"`+key+`"}`, with("write")).want(200, "")
 	}
-	late := job("late", "true", `"triggers":[{"call":"secret://unused"}]`)
+	late := jobJSON("late", "true", `"triggers":[{"call":"secret://unused"}]`)
 	w.a.ask("POST", "/v1/jobs", late, with("write")).want(400, "asymmetric")
 	w.a.ask("POST", "/v1/jobs:apply", "["+late+"]", with("write")).want(400, "asymmetric")
 	for _, role := range []string{"write", "read"} {
@@ -23,7 +23,7 @@ func TestAKeyThatCannotVerifyIsRefused(t *testing.T) {
 		w.a.ask("POST", "/v1/jobs:plan", "["+strings.Replace(late, "unused", "hook", 1)+"]", with(role)).
 			want(200, "create")
 	}
-	w.a.ask("POST", "/v1/jobs", job("early", "true", `"triggers":[{"call":"secret://unset"}]`), with("write")).
+	w.a.ask("POST", "/v1/jobs", jobJSON("early", "true", `"triggers":[{"call":"secret://unset"}]`), with("write")).
 		want(201, "")
 	w.a.ask("PUT", "/v1/secrets/unset", `{"value":"k "}`, with("write")).want(400, "early")
 }
@@ -31,7 +31,7 @@ func TestAKeyThatCannotVerifyIsRefused(t *testing.T) {
 func TestAnUnsignedProbeStartsNothing(t *testing.T) {
 	const slack, form = "User-Agent: Slackbot 1.0", "Content-Type: application/x-www-form-urlencoded"
 	guarded, open := callWorld(t), newWorld(t)
-	open.a.ask("POST", "/v1/jobs", job("other", "true")).want(201, "")
+	open.a.ask("POST", "/v1/jobs", jobJSON("other", "true")).want(201, "")
 	for _, w := range []*world{guarded, open} {
 		for _, name := range []string{"deploy", "other", "unknown"} {
 			for body, headers := range map[string][]string{
@@ -53,7 +53,7 @@ func TestAnUnsignedProbeStartsNothing(t *testing.T) {
 
 func TestALargePushRunsInEveryForm(t *testing.T) {
 	w := callWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("plain", "true", `"triggers":[{"call":"secret://hook"}]`), with("write")).
+	w.a.ask("POST", "/v1/jobs", jobJSON("plain", "true", `"triggers":[{"call":"secret://hook"}]`), with("write")).
 		want(201, "")
 	large := `{"head_commit":{"id":"abc","message":"` + strings.Repeat("long ", 20_000) + `"}}`
 	for _, name := range []string{"deploy", "plain"} {

@@ -48,11 +48,11 @@ func TestPreconditions(t *testing.T) {
 		t.Run(fmt.Sprint(c.headers, " ", c.there), func(t *testing.T) {
 			w := newWorld(t)
 			if c.there {
-				w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
-				w.a.ask("POST", "/v1/jobs", job("a", "false")).want(201, `"version":2`)
+				w.a.ask("POST", "/v1/jobs", jobJSON("a", "true")).want(201, "")
+				w.a.ask("POST", "/v1/jobs", jobJSON("a", "false")).want(201, `"version":2`)
 			}
 			headers := strings.Split(c.headers, "|")
-			w.b.ask("PUT", "/v1/jobs/a", job("a", "say it"), headers...).want(c.want, "")
+			w.b.ask("PUT", "/v1/jobs/a", jobJSON("a", "say it"), headers...).want(c.want, "")
 			if r := w.a.ask("GET", "/v1/jobs/a", ""); strings.Contains(r.body, "say it") != (c.want == 201) {
 				t.Errorf("%d, and then %s", c.want, r.body)
 			}
@@ -62,8 +62,8 @@ func TestPreconditions(t *testing.T) {
 			want := map[int]int{201: 200, 400: 400, 412: 412}[c.want]
 			for method, path := range map[string]string{"POST": "/v1/jobs/b/toggle", "DELETE": "/v1/jobs/c"} {
 				name := strings.Split(path, "/")[3]
-				w.a.ask("POST", "/v1/jobs", job(name, "true")).want(201, "")
-				w.a.ask("POST", "/v1/jobs", job(name, "false")).want(201, `"version":2`)
+				w.a.ask("POST", "/v1/jobs", jobJSON(name, "true")).want(201, "")
+				w.a.ask("POST", "/v1/jobs", jobJSON(name, "false")).want(201, `"version":2`)
 				w.a.ask(method, path, "", headers...).want(want, "")
 			}
 		})
@@ -80,7 +80,7 @@ func TestConcurrentCreation(t *testing.T) {
 			codes <- w.b.ask(
 				"PUT",
 				"/v1/jobs/a",
-				job("a", fmt.Sprint("say ", n)),
+				jobJSON("a", fmt.Sprint("say ", n)),
 				"If-None-Match: *",
 				fmt.Sprint("Idempotency-Key: ", n),
 			).status
@@ -98,7 +98,7 @@ func TestConcurrentCreation(t *testing.T) {
 		if w.a.ask(
 			"PUT",
 			"/v1/jobs/a",
-			job("a", fmt.Sprint("say ", n)),
+			jobJSON("a", fmt.Sprint("say ", n)),
 			"If-None-Match: *",
 			fmt.Sprint("Idempotency-Key: ", n),
 		).status == 201 {
@@ -119,7 +119,7 @@ func TestRetryGetsTheFirstResponse(t *testing.T) {
 	}
 	withParam := func(name string) func(*member) {
 		return func(m *member) {
-			m.ask("POST", "/v1/jobs", job("x", "true", `"params":{"`+name+`":{"type":"number"}}`)).want(201, "")
+			m.ask("POST", "/v1/jobs", jobJSON("x", "true", `"params":{"`+name+`":{"type":"number"}}`)).want(201, "")
 		}
 	}
 	for name, test := range map[string]struct {
@@ -138,7 +138,7 @@ func TestRetryGetsTheFirstResponse(t *testing.T) {
 			method: "POST", path: "/v1/jobs/x/run?wait=30s", status: 200, part: `"name":"x"`,
 		},
 		"a cancel, and the history is cleared": {
-			before: func(m *member) { m.ask("POST", "/v1/jobs", job("x", "hang")).want(201, ""); m.run("x") },
+			before: func(m *member) { m.ask("POST", "/v1/jobs", jobJSON("x", "hang")).want(201, ""); m.run("x") },
 			after:  clearHistory,
 			method: "POST", path: "/v1/jobs/x/executions/EXECUTION/cancel", status: 200, part: `"job_name":"x"`,
 		},
@@ -166,7 +166,7 @@ func TestRetryGetsTheFirstResponse(t *testing.T) {
 		},
 		"a repair, and the history is cleared": {
 			before: func(m *member) {
-				m.ask("POST", "/v1/jobs", job("x", "false")).want(201, "")
+				m.ask("POST", "/v1/jobs", jobJSON("x", "false")).want(201, "")
 				m.ask("POST", "/v1/jobs/x/run?wait=1m", "").want(200, "")
 			},
 			after:  clearHistory,
@@ -191,13 +191,13 @@ func TestRetryGetsTheFirstResponse(t *testing.T) {
 		},
 		"a run of a job that did not exist": {
 			before: deleteJob,
-			after:  func(m *member) { m.ask("POST", "/v1/jobs", job("x", "true")).want(201, "") },
+			after:  func(m *member) { m.ask("POST", "/v1/jobs", jobJSON("x", "true")).want(201, "") },
 			method: "POST", path: "/v1/jobs/x/run", status: 404, part: `no job "x"`,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newWorld(t).a
-			m.ask("POST", "/v1/jobs", job("x", "true")).want(201, "")
+			m.ask("POST", "/v1/jobs", jobJSON("x", "true")).want(201, "")
 			if test.before != nil {
 				test.before(m)
 			}
@@ -214,7 +214,7 @@ func TestRetryGetsTheFirstResponse(t *testing.T) {
 
 func TestAKeyOfAnotherKindOfRequestIsAConflict(t *testing.T) {
 	m := newWorld(t).a
-	m.ask("POST", "/v1/jobs", job("x", "true"), "Idempotency-Key: k").want(201, "")
+	m.ask("POST", "/v1/jobs", jobJSON("x", "true"), "Idempotency-Key: k").want(201, "")
 	for path, body := range map[string]string{
 		"/v1/jobs/x/bookings":    "",
 		"/v1/executions/1/retry": "",

@@ -6,10 +6,10 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -42,11 +42,11 @@ func (who caller) describeExpiry() string {
 }
 
 // withRole returns a caller that has a role in the whole cluster.
-func withRole(name, way string, role orrery.Role) caller {
+func withRole(name, way string, role access.Role) caller {
 	return caller{Caller: gateway.Caller{Name: name, Way: way, Rights: gateway.Everywhere(role)}}
 }
 
-var anonymous = withRole(api.Anonymous, store.WayAnonymous, orrery.RoleAdmin)
+var anonymous = withRole(api.Anonymous, store.WayAnonymous, access.RoleAdmin)
 
 // callerOf returns the caller that has a token of the configuration.
 func callerOf(t auth.Token) caller {
@@ -68,7 +68,7 @@ type callerHeader struct {
 	Way    string
 	ID     uint64
 	Groups []string
-	Rights orrery.Rights
+	Rights access.Rights
 	Within string
 	Person string
 	Proxy  uint64
@@ -87,14 +87,14 @@ func describeCaller(h http.Header, who gateway.Caller) {
 	})
 	h.Set(headerCaller, string(text))
 	h.Set(headerWho, who.Name)
-	h.Set(headerScope, who.Rights[orrery.AllScopes].String())
+	h.Set(headerScope, who.Rights[access.AllScopes].String())
 }
 
 // forwardedCaller is the inverse of describeCaller.
 func forwardedCaller(h http.Header) caller {
 	var sent callerHeader
 	if json.Unmarshal([]byte(h.Get(headerCaller)), &sent) != nil {
-		role, _ := orrery.ParseRole(h.Get(headerScope)) // none if invalid
+		role, _ := access.ParseRole(h.Get(headerScope)) // none if invalid
 		sent = callerHeader{Way: store.WayConfiguration, Rights: gateway.Everywhere(role)}
 	}
 	return caller{Caller: gateway.Caller{

@@ -7,11 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -47,7 +48,7 @@ func (a *Authenticator) identifyCaller(c *call) error {
 		return err
 	}
 	view, err := a.gateway.AsMember(c.r.Context()).PeekJob(c.r.PathValue("job"))
-	if err != nil && orrery.CodeOf(err) != orrery.NotFound {
+	if err != nil && check.CodeOf(err) != check.NotFound {
 		return errCannotVerify
 	}
 	secrets := gateway.DefinitionOf(view).CallSecrets()
@@ -81,7 +82,7 @@ func (a *Authenticator) readProbe(c *call) error {
 	c.r.Body = io.NopCloser(bytes.NewReader(body))
 	if err == nil && (auth.Call{Header: c.r.Header, Body: body}).IsProbe() {
 		c.delivery = &delivery{Delivery: auth.Delivery{Test: true, Reply: []byte{}}}
-		c.who = withRole("", store.WayKey, orrery.RoleRun)
+		c.who = withRole("", store.WayKey, access.RoleRun)
 	}
 	return err
 }
@@ -100,7 +101,7 @@ func (a *Authenticator) isToken(c *call, password string) bool {
 }
 
 // errCannotVerify hides the state of the cluster from unknown callers.
-var errCannotVerify = orrery.Errorf(orrery.Unavailable, "the call cannot be verified now: try again")
+var errCannotVerify = check.Errorf(check.Unavailable, "the call cannot be verified now: try again")
 
 // verifyCall sets the call's delivery and caller if one of the job's secrets proves it.
 func (a *Authenticator) verifyCall(c *call, job *orrerypb.JobView, secrets []string, password string) error {
@@ -127,7 +128,7 @@ func (a *Authenticator) verifyCall(c *call, job *orrerypb.JobView, secrets []str
 		}
 		if d, ok := (auth.Call{Header: c.r.Header, Password: password, Body: body, Now: time.Now()}).Verify(key); ok {
 			c.delivery = &delivery{d, job}
-			c.who = withRole(api.CallerName(secret.GetName()), store.WayKey, orrery.RoleRun)
+			c.who = withRole(api.CallerName(secret.GetName()), store.WayKey, access.RoleRun)
 		}
 	}
 	return nil

@@ -14,7 +14,7 @@ func TestChainGraph(t *testing.T) {
 	w := newWorld(t)
 	put := func(name, more string) {
 		t.Helper()
-		w.a.ask("POST", "/v1/jobs", job(name, "true", more)).want(201, "")
+		w.a.ask("POST", "/v1/jobs", jobJSON(name, "true", more)).want(201, "")
 	}
 	put("root", `"schedule":"0 30 4 * * *"`)
 	put("alone", `"disabled":false`)
@@ -57,9 +57,9 @@ func TestChainGraph(t *testing.T) {
 // A large chain is truncated, nearest jobs first, without dangling edges.
 func TestLargeChainIsTruncated(t *testing.T) {
 	w := newWorld(t)
-	list := job("root", "true")
+	list := jobJSON("root", "true")
 	for n := range 600 {
-		list += "," + job(fmt.Sprintf("j%03d", n), "true", `"schedule":""`, `"parent_job":"root"`)
+		list += "," + jobJSON(fmt.Sprintf("j%03d", n), "true", `"schedule":""`, `"parent_job":"root"`)
 	}
 	w.a.ask("POST", "/v1/jobs:apply", "["+list+"]").want(200, "")
 	c := as[api.Chain](w.a.ask("GET", "/v1/jobs/j599/chain", "").want(200, ""))
@@ -99,12 +99,12 @@ func TestTheRunsOfAChainFormAGrid(t *testing.T) {
 	run := func(name, command, want string) {
 		t.Helper()
 		if command != "" {
-			w.a.ask("POST", "/v1/jobs", job(name, command)).want(201, "")
+			w.a.ask("POST", "/v1/jobs", jobJSON(name, command)).want(201, "")
 		}
 		w.a.ask("POST", "/v1/jobs/"+name+"/run?wait=1m", "")
 		eventually(t, want, func() bool { return gridOf(w, "/v1/jobs/clean/chain/runs") == want })
 	}
-	w.a.ask("POST", "/v1/jobs", job("fetch", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("fetch", "true")).want(201, "")
 	child("load", "fetch", "")
 	child("clean", "load", `,"history":2`)
 	run("fetch", "", "fetch0 s, load1 s, clean2 s")
@@ -130,15 +130,15 @@ func TestJobsThatWaitFormAGridOfDates(t *testing.T) {
 		w.a.ask("POST", "/v1/jobs/"+name+"/run?wait=1m&date="+date, "")
 		eventually(t, want, func() bool { return gridOf(w, "/v1/jobs/report/chain/runs") == want })
 	}
-	w.a.ask("POST", "/v1/jobs", job("rates", "true")).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("report", "true", `"schedule":"0 0 0 1 1 * 2100"`, `"wait_for":[{"job":"rates"}]`)).
+	w.a.ask("POST", "/v1/jobs", jobJSON("rates", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("report", "true", `"schedule":"0 0 0 1 1 * 2100"`, `"wait_for":[{"job":"rates"}]`)).
 		want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("mail", "true", `"schedule":""`, `"parent_job":"report"`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("mail", "true", `"schedule":""`, `"parent_job":"report"`)).want(201, "")
 	run("rates", "2024-03-02", "rates0 s, report1 -, mail2 -")
 	run("report", "2024-03-02", "rates0 s, report1 s, mail2 s")
-	w.a.ask("POST", "/v1/jobs", job("rates", "false")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("rates", "false")).want(201, "")
 	run("rates", "2024-03-01", "rates0 fs, report1 -s, mail2 -s") // by date, not by when it ran
-	w.a.ask("POST", "/v1/jobs", job("rates", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("rates", "true")).want(201, "")
 	run("rates", "2024-03-01", "rates0 ss, report1 -s, mail2 -s")
 
 	grid := as[api.ChainRuns](w.b.ask("GET", "/v1/jobs/report/chain/runs", "").want(200, `"by_date":true`))
@@ -151,12 +151,12 @@ func TestJobsThatWaitFormAGridOfDates(t *testing.T) {
 func TestTheGridShowsTheRepairOfAFailure(t *testing.T) {
 	w := newWorld(t)
 	child := func(command string) {
-		w.a.ask("POST", "/v1/jobs", job("load", command, `"schedule":""`, `"parent_job":"fetch"`)).want(201, "")
+		w.a.ask("POST", "/v1/jobs", jobJSON("load", command, `"schedule":""`, `"parent_job":"fetch"`)).want(201, "")
 	}
 	is := func(want string) {
 		eventually(t, want, func() bool { return gridOf(w, "/v1/jobs/load/chain/runs") == want })
 	}
-	w.a.ask("POST", "/v1/jobs", job("fetch", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("fetch", "true")).want(201, "")
 	child("false")
 	w.a.ask("POST", "/v1/jobs/fetch/run", "")
 	is("fetch0 s, load1 f")

@@ -16,11 +16,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 func afterPatience() <-chan time.Time { return time.After(patience) }
@@ -86,7 +86,7 @@ func TestSettings(t *testing.T) {
 
 func TestStats(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true")).want(201, "")
 	eventually(t, "a day counts", func() bool {
 		w.a.ask("POST", "/v1/jobs/a?wait=30s", "").want(200, "")
 		stats := as[api.Stats](w.a.ask("GET", "/v1/stats?days=2", "").want(200, "")).Stats
@@ -261,7 +261,7 @@ func TestTokens(t *testing.T) {
 	log := &witness.Log{}
 	w := newWorld(t, withTokens, func(o *httpapi.Options) { o.Log = slog.New(slog.NewTextHandler(log, nil)) })
 	with := func(token string) string { return "Authorization: Bearer " + secret + token }
-	w.a.ask("POST", "/v1/jobs", job("a", "true"), with("write"), "Idempotency-Key: k").want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true"), with("write"), "Idempotency-Key: k").want(201, "")
 	for token, allowed := range map[string][]int{ // GET, run, put, snapshot
 		"read":  {200, 403, 403, 403},
 		"run":   {200, 200, 403, 403},
@@ -271,14 +271,14 @@ func TestTokens(t *testing.T) {
 	} {
 		for i, r := range []reply{
 			w.a.ask("GET", "/v1/jobs", "", with(token)), w.a.ask("POST", "/v1/jobs/a/run", "", with(token)),
-			w.a.ask("POST", "/v1/jobs", job("a", "true"), with(token)), w.a.ask("GET", "/v1/snapshot", "", with(token)),
+			w.a.ask("POST", "/v1/jobs", jobJSON("a", "true"), with(token)), w.a.ask("GET", "/v1/snapshot", "", with(token)),
 		} {
 			if r.status != allowed[i] {
 				t.Errorf("%s, request %d: %d %s", token, i, r.status, r.body)
 			}
 		}
 	}
-	w.a.ask("POST", "/v1/jobs", job("a", "true"), with("read")).
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true"), with("read")).
 		want(403, `needs the role write in some scope; "reader" has read in *`)
 	if r := w.a.ask("GET", "/v1/jobs", "").want(401, "no token"); r.header.Get("WWW-Authenticate") != "Bearer" {
 		t.Errorf("%v", r.header)
@@ -316,13 +316,15 @@ func TestTokensAsPasswords(t *testing.T) {
 	as := asPassword
 	w.a.ask("GET", "/v1/jobs", "", as("anybody", secret+"read")).want(200, "[]")
 	w.a.ask("GET", "/v1/jobs", "", as(secret+"read", "")).want(200, "[]")
-	w.a.ask("POST", "/v1/jobs", job("a", "true"), as("anybody", secret+"read")).want(403, "needs the role write")
-	w.a.ask("POST", "/v1/jobs", job("a", "true"), as("anybody", secret+"write")).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("a", "true"), as("anybody", "wrong")).want(401, "does not know the token")
-	w.a.ask("POST", "/v1/jobs", job("a", "true"), as("anybody", secret+"write"), "Origin: https://evil.example").
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true"), as("anybody", secret+"read")).want(403, "needs the role write")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true"), as("anybody", secret+"write")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true"), as("anybody", "wrong")).want(401, "does not know the token")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true"), as("anybody", secret+"write"), "Origin: https://evil.example").
 		want(403, "another origin")
 	w.a.ask(
-		"POST", "/v1/jobs", job("a", "true"), "Authorization: Bearer "+secret+"write", "Origin: https://good.example",
+		"POST",
+		"/v1/jobs", jobJSON("a", "true"), "Authorization: Bearer "+secret+"write",
+		"Origin: https://good.example",
 	).want(201, "")
 	for accept, want := range map[string]int{"text/html,*/*": 2, "application/json": 1} {
 		r := w.a.ask("GET", "/v1/jobs", "", "Accept: "+accept).want(401, "no token")
@@ -355,7 +357,7 @@ func TestInvalidTokenLines(t *testing.T) {
 		"", "a", "a:read", ":read:" + hash, "a:god:" + hash, "a:read:", "a:read:" + hash[2:],
 		"a:read:" + hash + ":x", "a::" + hash, auth.TokenLine("a", "read", ""),
 	} {
-		if _, err := auth.ParseToken(line); orrery.CodeOf(err) != orrery.Invalid {
+		if _, err := auth.ParseToken(line); check.CodeOf(err) != check.Invalid {
 			t.Errorf("%q: %v", line, err)
 		}
 	}
@@ -391,8 +393,8 @@ func TestExposure(t *testing.T) {
 // A web page must not be able to use a local browser against the API.
 func TestCrossSiteRequestsAreRejected(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "true"), "Origin: https://evil.example").want(403, "another origin")
-	w.a.ask("POST", "/v1/jobs", job("a", "true"), "Sec-Fetch-Site: cross-site").want(403, "another origin")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true"), "Origin: https://evil.example").want(403, "another origin")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true"), "Sec-Fetch-Site: cross-site").want(403, "another origin")
 	r, _ := http.NewRequest("GET", w.a.outer.URL+"/v1/jobs", nil)
 	r.Host = "rebound.example:8080"
 	w.a.send(r).want(403, `http-hosts: [rebound.example]`)
@@ -412,8 +414,8 @@ func TestCORS(t *testing.T) {
 		t.Errorf("%v", r.header)
 	}
 	w.a.ask("OPTIONS", "/v1/jobs", "", "Origin: https://ui.example").want(405, "") // a simple request has no preflight
-	w.a.ask("POST", "/v1/jobs", job("a", "true"), "Origin: https://ui.example").want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("a", "true"), "Origin: https://evil.example").want(403, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true"), "Origin: https://ui.example").want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true"), "Origin: https://evil.example").want(403, "")
 	all := newWorld(t, withTokens, func(o *httpapi.Options) { o.CORSOrigins = []string{"*"} })
 	for origin, want := range map[string]string{"": "", "https://any.example": "https://any.example"} {
 		r := all.a.ask("GET", "/v1/jobs", "", with("read"), "Origin: "+origin).want(200, "")

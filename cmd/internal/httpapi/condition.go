@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	wire "github.com/orrery-scheduler/orrery/proto"
 )
 
@@ -40,7 +40,7 @@ func (c *call) conditionOn(current func() (version uint64, err error)) (conditio
 	}
 	var now uint64 // current version, if needed
 	if len(match.versions) > 1 || len(none.versions) > 0 {
-		if now, err = current(); err != nil && orrery.CodeOf(err) != orrery.NotFound {
+		if now, err = current(); err != nil && check.CodeOf(err) != check.NotFound {
 			return condition{}, err
 		}
 	}
@@ -66,11 +66,11 @@ func (c *call) conditionOn(current func() (version uint64, err error)) (conditio
 
 // explainConflict turns a conflict caused by the condition into status 412.
 func (d condition) explainConflict(err error) error {
-	if d.version == 0 || orrery.CodeOf(err) != orrery.Conflict {
+	if d.version == 0 || check.CodeOf(err) != check.Conflict {
 		return err
 	}
 	if d.version >= impossibleVersion {
-		err = orrery.Errorf(orrery.Conflict, "the condition of the write is not met: %s", d.header)
+		err = check.Errorf(check.Conflict, "the condition of the write is not met: %s", d.header)
 	}
 	return httpError{err, http.StatusPreconditionFailed}
 }
@@ -95,7 +95,7 @@ func parseETags(name string, values []string) (t entityTags, err error) {
 		}
 		tag := entityTag.FindStringSubmatch(rest)
 		if tag == nil {
-			return t, orrery.Invalidf("%s %s: expected an ETag, such as \"3\", several separated by commas, or *",
+			return t, check.Invalidf("%s %s: expected an ETag, such as \"3\", several separated by commas, or *",
 				name, text)
 		}
 		version, err := strconv.ParseUint(tag[2]+tag[3], 10, 63)

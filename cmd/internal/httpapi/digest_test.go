@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -35,7 +35,7 @@ func (b busy) steps(from, to int) {
 		assigned.Member = "h1"
 		assigned.Attempt = &orrerypb.AttemptRef{Execution: id, N: 1}
 		closed := e(store.EventExecutionClosed)
-		closed.Outcome = uint32(orrery.OutcomeSucceeded)
+		closed.Outcome = uint32(execution.OutcomeSucceeded)
 		for _, event := range []*orrerypb.Event{
 			e(store.EventExecutionCreated), e(store.EventExecutionReady), assigned, e(store.EventAttemptEnded), closed,
 		} {

@@ -43,21 +43,23 @@ func TestDkronsExamples(t *testing.T) {
 func TestErrorPrefixesMatchDkron(t *testing.T) {
 	w := newWorld(t)
 	for body, want := range map[string]string{
-		job(
+		jobJSON(
 			"a", "true", `"schedule":"@at badtime"`,
 		): `Job validation failed: can't parse job schedule: schedule "@at badtime"`,
-		job(
+		jobJSON(
 			"a", "true", `"parent_job":"a"`,
 		): "Job validation failed: the job can not have itself as parent: ",
-		job("a b", "true"): "Job validation failed: job name",
-		job("a", "true", `"schedule":""`, `"parent_job":"not-there"`): "specified parent job not found",
+		jobJSON("a b", "true"): "Job validation failed: job name",
+		jobJSON("a", "true", `"schedule":""`, `"parent_job":"not-there"`): "specified parent job not found",
 		"{": "Unable to parse payload: ",
 	} {
 		if r := w.a.ask("POST", "/v1/jobs", body); r.status < 400 || !strings.HasPrefix(r.body, want) {
 			t.Errorf("%s: answered %d %s, want %s", body, r.status, r.body, want)
 		}
 	}
-	r := w.a.ask("POST", "/v1/jobs", job("a", "true", `"schedule":"@at badtime"`), "Accept: application/problem+json")
+	r := w.a.ask(
+		"POST", "/v1/jobs", jobJSON("a", "true", `"schedule":"@at badtime"`), "Accept: application/problem+json",
+	)
 	if p := as[api.Problem](r); !strings.HasPrefix(p.Detail, "Job validation failed: schedule") {
 		t.Errorf("our own clients get %s", p.Detail)
 	}
@@ -66,7 +68,7 @@ func TestErrorPrefixesMatchDkron(t *testing.T) {
 // Writing a job to its path under another name copies it, as in Dkron.
 func TestAJobIsCopied(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("backup", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("backup", "true")).want(201, "")
 	copied := strings.Replace(w.a.ask("GET", "/v1/jobs/backup", "").body, `"name":"backup"`, `"name":"backup-2"`, 1)
 	r := w.a.ask("PUT", "/v1/jobs/backup", copied).want(201, `"id":"backup-2","name":"backup-2"`)
 	if r.header.Get("Location") != "/v1/jobs/backup-2" ||
@@ -82,9 +84,9 @@ func TestAJobIsCopied(t *testing.T) {
 func TestANewJobKeepsItsCounters(t *testing.T) {
 	w := newWorld(t)
 	const counters = `"success_count":41,"error_count":2,"last_success":"2026-01-01T00:00:00Z"`
-	w.a.ask("POST", "/v1/jobs", job("moved", "true", counters)).
+	w.a.ask("POST", "/v1/jobs", jobJSON("moved", "true", counters)).
 		want(201, `"success_count":41,"error_count":2,"last_success":"2026-01-01T00:00:00Z"`)
-	w.a.ask("POST", "/v1/jobs:apply", `{"jobs":[`+job("listed", "true", counters)+`]}`).want(200, "")
+	w.a.ask("POST", "/v1/jobs:apply", `{"jobs":[`+jobJSON("listed", "true", counters)+`]}`).want(200, "")
 	w.a.ask("GET", "/v1/jobs/listed", "").want(200, `"success_count":41`)
 	w.a.ask("POST", "/v1/jobs", strings.ReplaceAll(w.a.ask("GET", "/v1/jobs/moved", "").body, `"moved"`, `"copy"`)).
 		want(201, `"success_count":0`)
@@ -94,7 +96,7 @@ func TestANewJobKeepsItsCounters(t *testing.T) {
 func TestADisabledJobIsWrittenThoughItDoesNotRun(t *testing.T) {
 	w := newWorld(t)
 	for range 2 {
-		r := w.a.ask("POST", "/v1/jobs?runoncreate", job("off", "true", `"disabled":true,"compat":"dkron"`)).
+		r := w.a.ask("POST", "/v1/jobs?runoncreate", jobJSON("off", "true", `"disabled":true,"compat":"dkron"`)).
 			want(201, `"name":"off"`)
 		if text := r.header.Get("Warning"); !strings.Contains(text, "is disabled; with compat: dkron") {
 			t.Errorf("warned %q", text)

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // httpError is an error whose status does not follow from its code.
@@ -25,24 +25,24 @@ func (e httpError) Unwrap() error { return e.error }
 
 // statusError returns an error about the request itself rather than a job.
 func statusError(status int, format string, args ...any) error {
-	code := orrery.Invalid
+	code := check.Invalid
 	if status == http.StatusTooManyRequests {
-		code = orrery.Unavailable
+		code = check.Unavailable
 	}
-	return httpError{orrery.Errorf(code, format, args...), status}
+	return httpError{check.Errorf(code, format, args...), status}
 }
 
-var statuses = map[orrery.Code]int{
-	orrery.Invalid:     http.StatusBadRequest,
-	orrery.NotFound:    http.StatusNotFound,
-	orrery.Forbidden:   http.StatusForbidden,
-	orrery.Conflict:    http.StatusConflict,
-	orrery.Unavailable: http.StatusServiceUnavailable,
-	orrery.Unknown:     http.StatusGatewayTimeout,
+var statuses = map[check.Code]int{
+	check.Invalid:     http.StatusBadRequest,
+	check.NotFound:    http.StatusNotFound,
+	check.Forbidden:   http.StatusForbidden,
+	check.Conflict:    http.StatusConflict,
+	check.Unavailable: http.StatusServiceUnavailable,
+	check.Unknown:     http.StatusGatewayTimeout,
 }
 
 // statusOf returns the status for a code.
-func statusOf(code orrery.Code) int { return cmp.Or(statuses[code], http.StatusInternalServerError) }
+func statusOf(code check.Code) int { return cmp.Or(statuses[code], http.StatusInternalServerError) }
 
 // reject responds with an error. If the response has already started, it aborts the connection, so the client
 // notices that it is incomplete.
@@ -56,7 +56,7 @@ func (c *call) reject(err error) {
 	}
 	r, is := errors.AsType[*gateway.Refusal](err)
 	if !is {
-		r = &gateway.Refusal{Cause: orrery.Errorf(orrery.CodeOf(err), "%s", err)}
+		r = &gateway.Refusal{Cause: check.Errorf(check.CodeOf(err), "%s", err)}
 	}
 	explicit, _ := errors.AsType[httpError](err)
 	status, h := cmp.Or(explicit.status, statusOf(r.Cause.Code)), c.w.Header()

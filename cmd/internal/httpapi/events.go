@@ -5,9 +5,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/digest"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -42,7 +43,7 @@ func (q eventParams) lastSeen() (index uint64, nth uint32, err error) {
 		n, err = strconv.ParseUint(part, 10, 32)
 	}
 	if err != nil {
-		return 0, 0, orrery.Invalidf("Last-Event-ID %q: expected the id of an earlier event", last)
+		return 0, 0, check.Invalidf("Last-Event-ID %q: expected the id of an earlier event", last)
 	}
 	return index, uint32(n), nil
 }
@@ -128,10 +129,10 @@ func changesRights(e *orrerypb.Event) bool {
 // streamDigests sends changes, at most once a second.
 func streamDigests(c *call, q eventParams) error {
 	if len(q.Kinds) > 0 {
-		return orrery.Invalidf("kind and digest: expected only one of them")
+		return check.Invalidf("kind and digest: expected only one of them")
 	}
 	filter := digest.Filter{Job: q.Job}
-	if client := c.client(); !client.Sees(orrery.AllScopes) {
+	if client := c.client(); !client.Sees(access.AllScopes) {
 		filter.Rights = client.ReadRights()
 	}
 	digests := c.api.digests.Open(filter)

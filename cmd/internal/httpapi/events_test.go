@@ -16,11 +16,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -119,7 +119,7 @@ type stored struct {
 }
 
 func (s stored) Spool() output.Spool {
-	return spool.Open(s.spool, func(orrery.AttemptID) bool { return false })
+	return spool.Open(s.spool, func(execution.AttemptID) bool { return false })
 }
 
 func (stored) Members() []api.Member {
@@ -131,9 +131,9 @@ func (stored) RoundTripper(string) http.RoundTripper {
 }
 
 func (s stored) Ask(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
-	state := uint32(orrery.StateClosed)
+	state := uint32(execution.StateClosed)
 	if s.attempt.EndedNs == 0 {
-		state = uint32(orrery.StateRunning)
+		state = uint32(execution.StateRunning)
 	}
 	slot := &orrerypb.SlotRecord{Member: s.attempt.Member, N: 1, Attempts: []*orrerypb.AttemptRecord{s.attempt}}
 	return &orrerypb.Response{
@@ -181,7 +181,7 @@ func TestDeletedOutput(t *testing.T) {
 			N:       1,
 			Member:  member,
 			EndedNs: 1,
-			Outcome: uint32(orrery.OutcomeFailed),
+			Outcome: uint32(execution.OutcomeFailed),
 			Result:  result,
 		}
 	}

@@ -6,11 +6,11 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 var executionRoutes = []operation{{
@@ -148,7 +148,7 @@ func listExecutions(c *call, job, jobs string, q executionListParams) error {
 		q.State == api.StateUnrepaired,
 	}, true)
 	if i >= 0 {
-		return orrery.Invalidf("%s: expected limit too, such as limit=20",
+		return check.Invalidf("%s: expected limit too, such as limit=20",
 			[]string{"search", "date", "key", "by", "param", "items", "item", "jobs", "state unrepaired"}[i])
 	}
 	client := c.client()
@@ -179,7 +179,7 @@ func (c *call) setMissing(m gateway.Missing) {
 // searchExecutions lists the latest matching executions. headerMore has the start of the next page.
 func searchExecutions(c *call, filter runs.Filter, jobs string, q executionListParams) error {
 	if i := slices.Index([]bool{q.Start != nil, q.End != nil, q.Sort != "", q.Order != ""}, true); i >= 0 {
-		return orrery.Invalidf("%s and limit: expected only one of them; with limit the newest come first",
+		return check.Invalidf("%s and limit: expected only one of them; with limit the newest come first",
 			[]string{"_start", "_end", "_sort", "_order"}[i])
 	}
 	query := q.search(filter, q.State)

@@ -3,9 +3,10 @@ package httpapi
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // executionFilters are the filters that lists of executions share with their CSV.
@@ -51,19 +52,19 @@ func (q createdParams) during(c *call, period string) (from, to time.Time, err e
 		return q.From.Time, q.To.Time, nil
 	}
 	if !q.From.IsZero() || !q.To.IsZero() {
-		return from, to, orrery.Invalidf("during: expected neither from nor to with it")
+		return from, to, check.Invalidf("during: expected neither from nor to with it")
 	}
 	catalog, err := c.client().RecentCatalog()
 	if err != nil {
 		return from, to, err
 	}
-	zone, err := orrery.LoadZone(catalog.Config.WithDefaults().Zone)
+	zone, err := schedule.LoadZone(catalog.Config.WithDefaults().Zone)
 	if err != nil {
 		return from, to, err
 	}
 	from, to, err = api.ParsePeriod(period, time.Now().In(zone))
 	if err != nil {
-		return from, to, orrery.Invalidf("during %v", err)
+		return from, to, check.Invalidf("during %v", err)
 	}
 	return from, to, nil
 }

@@ -24,8 +24,8 @@ func (m *member) run(name string) string {
 
 func TestExecutionsOfAJob(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("b", "hang on")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("b", "hang on")).want(201, "")
 	w.a.ask("GET", "/v1/jobs/a/executions", "").want(200, "[]")
 	for range 3 {
 		w.a.ask("POST", "/v1/jobs/a?wait=30s", "").want(200, "")
@@ -95,7 +95,7 @@ func TestExecutionsOfAJob(t *testing.T) {
 // By default, Dkron's clients see only executions that ran.
 func TestDkronClientsSeeOnlyStartedExecutions(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "hang", `"overlap":"queue","queue_limit":2`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "hang", `"overlap":"queue","queue_limit":2`)).want(201, "")
 	for range 4 { // one runs, two wait, one is skipped
 		w.a.ask("POST", "/v1/jobs/a/run", "").want(200, "")
 	}
@@ -145,7 +145,7 @@ func TestDkronClientsSeeOnlyStartedExecutions(t *testing.T) {
 
 func TestHistoryIsCleared(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true")).want(201, "")
 	eventually(t, "the state is raised", func() bool {
 		r := w.a.ask("DELETE", "/v1/jobs/a/executions", "")
 		return r.status == 200
@@ -159,8 +159,8 @@ func TestHistoryIsCleared(t *testing.T) {
 func TestOutputComesFromItsMember(t *testing.T) {
 	w := newWorld(t)
 	long := strings.Repeat("0123456789", 500) + "end"
-	w.a.ask("POST", "/v1/jobs", job("long", "say "+long)).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("short", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("long", "say "+long)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("short", "true")).want(201, "")
 	id := w.a.ask("POST", "/v1/jobs/long?wait=30s", "").want(200, "").header.Get("X-Orrery-Execution")
 	short := w.a.ask("POST", "/v1/jobs/short?wait=30s", "").want(200, "").header.Get("X-Orrery-Execution")
 	for _, m := range []*member{w.a, w.b} { // the agent asks the one that ran it
@@ -201,7 +201,7 @@ func TestOutputComesFromItsMember(t *testing.T) {
 // An attempt keeps its number, although the state stores only the latest ten.
 func TestAttemptsAreFoundByTheirNumber(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "fail on purpose", `"retries":12`, `"retry":{"backoff":{"initial":"0s"}}`)).
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "fail on purpose", `"retries":12`, `"retry":{"backoff":{"initial":"0s"}}`)).
 		want(201, "")
 	id := w.a.ask("POST", "/v1/jobs/a?wait=30s", "").want(200, "").header.Get("X-Orrery-Execution")
 	path := "/v1/jobs/a/executions/" + id
@@ -223,7 +223,7 @@ func TestAttemptsAreFoundByTheirNumber(t *testing.T) {
 // Following an execution reports its end even if the job keeps no history.
 func TestFollowWithoutHistory(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "hang hello", `"history":0`)).want(201, `"history":0`)
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "hang hello", `"history":0`)).want(201, `"history":0`)
 	id := w.a.run("a")
 	for _, m := range []*member{w.a, w.b} {
 		events := m.listen("/v1/jobs/a/executions/" + id + "/output?follow")
@@ -302,7 +302,7 @@ func (m *member) next(events <-chan sse, kind, part string) sse {
 
 func TestOutputIsFollowed(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "hang hello")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "hang hello")).want(201, "")
 	id := w.a.run("a")
 	for _, m := range []*member{w.a, w.b} {
 		events := m.listen("/v1/jobs/a/executions/" + id + "/output?follow")
@@ -316,7 +316,7 @@ func TestOutputIsFollowed(t *testing.T) {
 	}
 	w.a.ask("GET", "/v1/jobs/a/executions/"+id+"/output?follow", "", "Last-Event-ID: x").want(400, "Last-Event-ID")
 
-	w.a.ask("POST", "/v1/jobs", job("short", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("short", "true")).want(201, "")
 	id = w.a.run("short")
 	events := w.a.listen("/v1/jobs/short/executions/" + id + "/output?follow")
 	w.a.next(events, "output", "brief")
@@ -329,7 +329,7 @@ func TestOutputIsFollowed(t *testing.T) {
 		t.Error("something came after the end")
 	}
 
-	w.a.ask("POST", "/v1/jobs", job("nowhere", "true", `"tags":{"role":"db"}`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("nowhere", "true", `"tags":{"role":"db"}`)).want(201, "")
 	id = w.a.run("nowhere")
 	if r := w.a.ask("GET", "/v1/jobs/nowhere/executions/"+id+"/output", "").want(200, ""); r.body != "" {
 		t.Errorf("an attempt that has not started wrote %q", r.body)
@@ -342,8 +342,8 @@ func TestOutputIsFollowed(t *testing.T) {
 // A page loads the end of an output and then follows it, getting each byte once.
 func TestARangeOfAnOutputIsFollowed(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "hang 0123456789")).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("short", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "hang 0123456789")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("short", "true")).want(201, "")
 	short := "/v1/jobs/short/executions/" +
 		w.a.ask("POST", "/v1/jobs/short?wait=30s", "").want(200, "").header.Get("X-Orrery-Execution") + "/output"
 	path := "/v1/jobs/a/executions/" + w.a.run("a") + "/output"
@@ -384,7 +384,7 @@ func TestARangeOfAnOutputIsFollowed(t *testing.T) {
 // A range of an output comes with line numbers, times and streams.
 func TestRecordsOfAnOutput(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "say one\ntwo\nthree")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "say one\ntwo\nthree")).want(201, "")
 	path := "/v1/jobs/a/executions/" +
 		w.a.ask("POST", "/v1/jobs/a?wait=30s", "").want(200, "").header.Get("X-Orrery-Execution") + "/output"
 	for _, m := range []*member{w.a, w.b} {
@@ -421,8 +421,8 @@ func TestEventsAreStreamed(t *testing.T) {
 		}
 		m.next(some, "begin", "")
 		name := "x-" + m.name
-		w.a.ask("POST", "/v1/jobs", job("other"+m.name, "true")).want(201, "")
-		index := w.a.ask("POST", "/v1/jobs", job(name, "true")).want(201, "").header.Get("X-Orrery-Index")
+		w.a.ask("POST", "/v1/jobs", jobJSON("other"+m.name, "true")).want(201, "")
+		index := w.a.ask("POST", "/v1/jobs", jobJSON(name, "true")).want(201, "").header.Get("X-Orrery-Index")
 		e := m.next(events, "event", `"job_name":"`+name+`"`)
 		if e.id != index || !strings.Contains(e.data, `"kind":"job_put"`) {
 			t.Errorf("%+v, written at %s", e, index)
@@ -445,7 +445,7 @@ func TestAStreamOfEventsContinues(t *testing.T) {
 	w := newWorld(t)
 	all := w.a.listen("/v1/events")
 	w.a.next(all, "begin", "")
-	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true")).want(201, "")
 	w.a.ask("POST", "/v1/jobs/a?wait=30s", "").want(200, "")
 	w.a.ask("DELETE", "/v1/jobs/a", "").want(200, "")
 	var seen []sse
@@ -475,7 +475,7 @@ func TestEventsSayTheCause(t *testing.T) {
 	w := newWorld(t)
 	events := w.a.listen("/v1/events")
 	w.a.next(events, "begin", "")
-	w.a.ask("POST", "/v1/jobs", job("a", "false", `"retries":1`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "false", `"retries":1`)).want(201, "")
 	id := w.a.run("a")
 	w.a.ask("POST", "/v1/jobs/a/executions/"+id+"/cancel", "").want(200, "")
 	for kind := ""; kind != "execution_closed"; {
@@ -495,8 +495,8 @@ func TestDigestsAreStreamed(t *testing.T) {
 		all, one := m.listen("/v1/events?digest"), m.listen("/v1/events?digest&job="+name)
 		m.next(all, "begin", `"member":"a"`)
 		m.next(one, "begin", "")
-		w.a.ask("POST", "/v1/jobs", job("other", "true")).want(201, "")
-		w.a.ask("POST", "/v1/jobs", job(name, "true")).want(201, "")
+		w.a.ask("POST", "/v1/jobs", jobJSON("other", "true")).want(201, "")
+		w.a.ask("POST", "/v1/jobs", jobJSON(name, "true")).want(201, "")
 		id := w.a.run(name)
 		for _, events := range []<-chan sse{all, one} {
 			m.next(events, "digest", `{"execution":"`+id+`","job_name":"`+name+`","state":"succeeded"`)
@@ -517,7 +517,7 @@ func TestSlowReaderGetsLostEvent(t *testing.T) {
 // A waiting execution has its reason, in lists and on its own.
 func TestWaitingIsExplained(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "true", `"tags":{"rack":"7"}`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true", `"tags":{"rack":"7"}`)).want(201, "")
 	id := w.a.ask("POST", "/v1/jobs/a", "").header.Get("X-Orrery-Execution")
 	const why = "no member has rack=7"
 	w.a.ask("GET", "/v1/jobs/a/executions/"+id, "").want(200, why)
@@ -527,10 +527,10 @@ func TestWaitingIsExplained(t *testing.T) {
 // An execution can be read by its id alone, and includes what happens next.
 func TestExecutionShowsNextSteps(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("parent", "true")).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("child", "true", `"needs":[{"job":"parent"}]`)).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("fails", "false", `"retry":{"max":1,"backoff":{"initial":"1h"}}`)).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("queues", "hang", `"overlap":"queue"`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("parent", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("child", "true", `"needs":[{"job":"parent"}]`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("fails", "false", `"retry":{"max":1,"backoff":{"initial":"1h"}}`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("queues", "hang", `"overlap":"queue"`)).want(201, "")
 	one := func(m *member, id string) api.Execution {
 		all := as[[]api.Execution](m.ask("GET", "/v1/executions/"+id, "").want(200, "["))
 		if len(all) != 1 || all[0].JobVersion != 1 {
@@ -565,7 +565,7 @@ func TestExecutionShowsNextSteps(t *testing.T) {
 // An EventSource reconnects whenever a stream ends, until it gets status 204.
 func TestABrowserStopsAtTheEnd(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("short", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("short", "true")).want(201, "")
 	path := "/v1/jobs/short/executions/" + w.a.run("short") + "/output?follow"
 	for _, m := range []*member{w.a, w.b} {
 		end := m.next(m.listen(path), "end", "")
@@ -578,7 +578,7 @@ func TestABrowserStopsAtTheEnd(t *testing.T) {
 // HEAD returns immediately, even for endless streams.
 func TestHeadEndsEverywhere(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "hang")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "hang")).want(201, "")
 	id := w.a.ask("POST", "/v1/jobs/a/run", "").want(200, "").header.Get("X-Orrery-Execution")
 	fill := strings.NewReplacer("{job}", "a", "{id}", id, "{name}", "a")
 	paths := []string{"/v1/jobs/a/executions/" + id + "/output?follow", "/debug/pprof/profile?seconds=1000"}

@@ -12,9 +12,9 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/access"
 )
 
 // Document is the OpenAPI document as a value.
@@ -38,7 +38,7 @@ func (a *API) Guessers() int {
 func AuditActions() map[string]string {
 	noted := map[string]string{}
 	for _, op := range operations {
-		if op.needs.role > orrery.RoleRead {
+		if op.needs.role > access.RoleRead {
 			noted[op.id] = op.auditAction
 		}
 	}
@@ -48,7 +48,7 @@ func AuditActions() map[string]string {
 // Operation is a row of the table.
 type Operation struct {
 	ID, Method, Path string
-	Role             orrery.Role
+	Role             access.Role
 	Public, Cluster  bool // it needs no token; it needs the role in the whole cluster
 }
 

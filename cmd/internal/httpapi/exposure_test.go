@@ -23,7 +23,7 @@ func behindProxies(o *httpapi.Options) {
 func TestTheAuditLogNamesTheClientBehindAProxy(t *testing.T) {
 	w := raisedWorld(t, withTokens, behindProxies)
 	from := func(header string) string {
-		w.a.ask("POST", "/v1/jobs", job("a", "true"), with("write"), "X-Forwarded-For: "+header).want(201, "")
+		w.a.ask("POST", "/v1/jobs", jobJSON("a", "true"), with("write"), "X-Forwarded-For: "+header).want(201, "")
 		return as[[]api.AuditRow](w.a.ask("GET", "/v1/audit?_end=1", "", with("admin")).want(200, ""))[0].From
 	}
 	for header, want := range map[string]string{

@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse/worker"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -26,21 +26,21 @@ import (
 type failingBackend struct {
 	*member
 	answers int
-	code    orrery.Code // of its error
+	code    check.Code // of its error
 	asked   int
 }
 
 func (m *failingBackend) next() error {
 	m.asked++
 	if m.asked > m.answers {
-		return orrery.Errorf(m.code, "cut off")
+		return check.Errorf(m.code, "cut off")
 	}
 	return nil
 }
 
 func (m *failingBackend) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 	if err := m.next(); err != nil {
-		return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.CodeOf(err)), Text: err.Error()}}, nil
+		return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(check.CodeOf(err)), Text: err.Error()}}, nil
 	}
 	return m.member.Ask(ctx, r)
 }
@@ -72,8 +72,8 @@ func (m *failingBackend) Backup(ctx context.Context, to io.Writer) error {
 // atWork returns a world with jobs that have run.
 func atWork(t *testing.T) *world {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "say hello", `"schedule":"@daily"`)).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("b", "true", `"schedule":"","needs":[{"job":"a"}]`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "say hello", `"schedule":"@daily"`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("b", "true", `"schedule":"","needs":[{"job":"a"}]`)).want(201, "")
 	w.a.ask("PUT", "/v1/calendars/a", "dates: SUN").want(200, "")
 	w.a.ask("PUT", "/v1/pauses/a", "jobs: y\nuntil: 2150-01-01 00:00").want(200, "")
 	w.a.ask("PUT", "/v1/resources/a", "capacity: 1").want(200, "")
@@ -87,12 +87,12 @@ func atWork(t *testing.T) *world {
 
 // asks has the requests that need a body or parameters.
 var asks = map[string]struct{ path, body string }{
-	"POST /v1/jobs":             {"", job("a", "true")},
-	"PATCH /v1/jobs":            {"", job("a", "true")},
-	"PUT /v1/jobs/{job}":        {"", job("a", "true")},
+	"POST /v1/jobs":             {"", jobJSON("a", "true")},
+	"PATCH /v1/jobs":            {"", jobJSON("a", "true")},
+	"PUT /v1/jobs/{job}":        {"", jobJSON("a", "true")},
 	"DELETE /v1/jobs/{job}":     {"/v1/jobs/b", ""},
-	"POST /v1/jobs:apply":       {"", "[" + job("a", "true") + "]"},
-	"POST /v1/jobs:plan":        {"", "[" + job("a", "true") + "]"},
+	"POST /v1/jobs:apply":       {"", "[" + jobJSON("a", "true") + "]"},
+	"POST /v1/jobs:plan":        {"", "[" + jobJSON("a", "true") + "]"},
 	"POST /v1/jobs:bulk":        {"", `{"action":"disable","jobs":["a"]}`},
 	"DELETE /v1/members/{name}": {"/v1/members/gone", ""},
 	"PUT /v1/secrets/{name}":    {"", `{"value":"x"}`},
@@ -114,10 +114,10 @@ var asks = map[string]struct{ path, body string }{
 
 // call calls an operation while the cluster serves only a number of requests.
 func (w *world) call(op httpapi.Operation, answers int) (answer reply, asked int) {
-	return w.callAs(op, answers, orrery.Internal)
+	return w.callAs(op, answers, check.Internal)
 }
 
-func (w *world) callAs(op httpapi.Operation, answers int, code orrery.Code) (answer reply, asked int) {
+func (w *world) callAs(op httpapi.Operation, answers int, code check.Code) (answer reply, asked int) {
 	m, r := &failingBackend{member: w.a, answers: answers, code: code}, httptest.NewRecorder()
 	client := &patient{ResponseRecorder: r, began: time.Now()}
 	special := asks[op.Method+" "+op.Path]
@@ -151,15 +151,15 @@ func (p *patient) SetWriteDeadline(end time.Time) error {
 // The status was sent long before, so the error must be an event.
 func TestAStreamSaysWhyItEnds(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "true", `"tags":{"role":"db"}`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true", `"tags":{"role":"db"}`)).want(201, "")
 	id := w.a.run("a") // it waits
-	for code, last := range map[orrery.Code]string{orrery.Internal: "id: end\n", orrery.Unavailable: ""} {
+	for code, last := range map[check.Code]string{check.Internal: "id: end\n", check.Unavailable: ""} {
 		got, _ := w.callAs(httpapi.Operation{
 			Method: "GET",
 			Path:   "/v1/jobs/a/executions/" + id + "/output?follow",
 		}, 1, code)
 		want := "event: error\n" + last + `data: {"type":"urn:orrery:` + string(code) + `","title":"","status":` +
-			map[orrery.Code]string{orrery.Internal: "500", orrery.Unavailable: "503"}[code] +
+			map[check.Code]string{check.Internal: "500", check.Unavailable: "503"}[code] +
 			`,"detail":"cut off","code":"` + string(code) + `"}`
 		if got.status != 200 || !strings.HasSuffix(strings.TrimSpace(got.body), want) {
 			t.Errorf("%d %s\nwant %s", got.status, got.body, want)

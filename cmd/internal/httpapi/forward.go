@@ -5,17 +5,17 @@ import (
 	"net/http/httputil"
 	"net/url"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // forward forwards the request to another member and copies its response. A request is forwarded only once.
 func forward(c *call, member, why string) error {
 	switch {
 	case c.who.Forwarded:
-		return orrery.Errorf(orrery.Unavailable, "the request was forwarded to %s, but %s", c.api.self, why)
+		return check.Errorf(check.Unavailable, "the request was forwarded to %s, but %s", c.api.self, why)
 	case member == "":
-		return orrery.Errorf(orrery.Unavailable, "%s, and no other member can answer now", why)
+		return check.Errorf(check.Unavailable, "%s, and no other member can answer now", why)
 	}
 	var failed error
 	proxy := httputil.ReverseProxy{
@@ -45,11 +45,11 @@ func forward(c *call, member, why string) error {
 		c.passedOn = true
 		return nil
 	}
-	code := orrery.Unavailable
+	code := check.Unavailable
 	if c.r.Method != http.MethodGet {
-		code = orrery.Unknown
+		code = check.Unknown
 	}
-	return orrery.Errorf(code, "%s, and forwarding to %s failed: %v", why, member, failed)
+	return check.Errorf(code, "%s, and forwarding to %s failed: %v", why, member, failed)
 }
 
 // removeOwnHeaders removes the headers that this member sets itself: browsers ignore duplicates of some.
@@ -98,14 +98,14 @@ func toMember(c *call) (done bool, err error) {
 		return true, err
 	}
 	if m.Remote != nil {
-		return true, orrery.Errorf(
-			orrery.Conflict,
+		return true, check.Errorf(
+			check.Conflict,
 			"member %q is a remote worker, which has no state and no recording: expected another member",
 			name,
 		)
 	}
 	if m.Status != api.MemberAlive {
-		return true, orrery.Errorf(orrery.Unavailable, "member %q is not alive", name)
+		return true, check.Errorf(check.Unavailable, "member %q is not alive", name)
 	}
 	return true, forward(c, name, self+" is not "+name)
 }

@@ -21,7 +21,7 @@ func TestAFailureIsUnrepairedUntilItsWorkIsDone(t *testing.T) {
 		}
 	}
 	const dates = attention.FewUndone + 2 // more than the list of all jobs has
-	w.a.ask("POST", "/v1/jobs", job("bill", "false")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("bill", "false")).want(201, "")
 	for day := range dates {
 		w.a.ask("POST", fmt.Sprintf("/v1/jobs/bill/run?wait=30s&date=2020-03-%02d", day+1), "")
 	}
@@ -38,7 +38,7 @@ func TestAFailureIsUnrepairedUntilItsWorkIsDone(t *testing.T) {
 	left(dates)
 	w.a.ask("POST", "/v1/jobs/bill/dismiss", fmt.Sprintf(`{"execution":"%d"}`, dates+1))
 	left(dates - 1)
-	w.a.ask("POST", "/v1/jobs", job("bill", "true"))
+	w.a.ask("POST", "/v1/jobs", jobJSON("bill", "true"))
 	w.a.ask("POST", "/v1/jobs/bill/run?wait=30s&date=2020-03-03", "").want(200, "")
 	left(dates - 2)
 	w.a.ask("GET", "/v1/executions?state=unrepaired", "").want(400, "expected limit")
@@ -47,7 +47,7 @@ func TestAFailureIsUnrepairedUntilItsWorkIsDone(t *testing.T) {
 
 func TestTheCSVHasTheFiltersOfTheList(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("report", "true", `"history":2,"params":{"customer":{}}`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("report", "true", `"history":2,"params":{"customer":{}}`)).want(201, "")
 	for _, customer := range []string{"gone", "=1+1", "0042"} {
 		w.a.ask("POST", "/v1/jobs/report/run?wait=30s", `{"customer":"`+customer+`"}`).want(200, "")
 	}
@@ -72,7 +72,7 @@ func TestTheCSVHasTheFiltersOfTheList(t *testing.T) {
 
 func TestFailuresThatAJobHasNoRoomForAreNotCalledGone(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("bill", "false", `"params":{"c":{}}`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("bill", "false", `"params":{"c":{}}`)).want(201, "")
 	for c := range attention.MaxUndone + 1 {
 		w.a.ask("POST", "/v1/jobs/bill/run", fmt.Sprintf(`{"c":"%d"}`, c))
 	}

@@ -11,7 +11,9 @@ import (
 func TestExecutionsAreFoundByWhatTheyRanFor(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask(
-		"POST", "/v1/jobs", job("report", "true", `"params":{"customer":{"default":"7"},"format":{"default":"pdf"}}`),
+		"POST",
+		"/v1/jobs",
+		jobJSON("report", "true", `"params":{"customer":{"default":"7"},"format":{"default":"pdf"}}`),
 	).want(201, "")
 	w.a.ask("POST", "/v1/jobs/report/run?wait=30s&date=2027-03-01", `{"customer":"42"}`).want(200, "")
 	w.a.ask("POST", "/v1/jobs/report/run?wait=30s&date=2027-03-02", `{"customer":"421","format":"csv"}`).want(200, "")
@@ -58,8 +60,8 @@ func TestExecutionsAreFoundByWhoStartedThem(t *testing.T) {
 
 func TestListsSaySinceWhenTheyAreComplete(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("short", "true", `"history":2`)).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("whole", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("short", "true", `"history":2`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("whole", "true")).want(201, "")
 	for range 3 {
 		w.a.ask("POST", "/v1/jobs/short/run?wait=30s", "").want(200, "")
 		w.a.ask("POST", "/v1/jobs/whole/run?wait=30s", "").want(200, "")

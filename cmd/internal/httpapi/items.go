@@ -1,9 +1,9 @@
 package httpapi
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // These routes have their own paths, since a member of release 1.1.0 would ignore a parameter, and act on all items.
@@ -71,7 +71,7 @@ func retryItems(c *call, q wishParams) error {
 		return err
 	}
 	if request.Skip {
-		return orrery.Invalidf("skip: this route runs the items: expected items:done")
+		return check.Invalidf("skip: this route runs the items: expected items:done")
 	}
 	return c.replyRepair(runs.Retry(c.client(), target, request.Values, wish))
 }

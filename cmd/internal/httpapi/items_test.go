@@ -14,7 +14,7 @@ import (
 
 // failedItems returns the path of an execution of the job "a", in which all of some items have failed.
 func failedItems(w *world, list string) string {
-	w.a.ask("POST", "/v1/jobs", job("a", "false", `"each":{"x":`+list+`}`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "false", `"each":{"x":`+list+`}`)).want(201, "")
 	return "/v1/executions/" + w.a.ask("POST", "/v1/jobs/a?wait=1m", "").want(200, "").header.Get("X-Orrery-Execution")
 }
 
@@ -62,8 +62,15 @@ func TestItemsAreNotChosenBeforeTheUpgrade(t *testing.T) {
 
 func TestARunWithoutItsParentsList(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("b", "true", `"needs":[{"job":"a"}],"each":{"x":{"from":"a.ids"}}`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true")).want(201, "")
+	w.a.ask(
+		"POST",
+		"/v1/jobs",
+		jobJSON("b", "true", `"needs":[{"job":"a"}],"each":{"x":{"from":"a.ids"}}`),
+	).want(
+		201,
+		"",
+	)
 	w.b.ask("POST", "/v1/jobs/b/run?strict", "").want(400, "takes its items from a.ids")
 	w.b.ask("GET", "/v1/executions", "").want(200, "[]")
 	released := w.b.ask("POST", "/v1/jobs/b/run", "").want(200, "")
@@ -74,7 +81,7 @@ func TestARunWithoutItsParentsList(t *testing.T) {
 
 func TestAWaitingRunSaysWhetherItsReaderMayAnswer(t *testing.T) {
 	w := newWorld(t, withTokens)
-	w.a.ask("POST", "/v1/jobs", job("a", "true", `"approval":{"role":"write","second_person":true}`), boss).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true", `"approval":{"role":"write","second_person":true}`), boss).want(201, "")
 	x := "/v1/executions/" + w.a.ask("POST", "/v1/jobs/a", "", boss).header.Get("X-Orrery-Execution")
 	w.b.ask("POST", x+"/approve", "", bearer(secret+"write"), "X-Orrery-Read-Only: true").want(403, "") // an assistant
 	for _, c := range []struct {
@@ -93,7 +100,7 @@ func TestAWaitingRunSaysWhetherItsReaderMayAnswer(t *testing.T) {
 func TestOnlyAnApproverSeesTheArgumentsOfAWaitingRun(t *testing.T) {
 	w := newWorld(t, withTokens)
 	approver := bearer(secret + "run")
-	pay := job("a", "pay --to ACME-4711 --password hunter2", `"approval":{"second_person":true},"each":{"x":["p"]}`)
+	pay := jobJSON("a", "pay --to ACME-4711 --password hunter2", `"approval":{"second_person":true},"each":{"x":["p"]}`)
 	w.a.ask("POST", "/v1/jobs", pay, boss).want(201, "")
 	start := func(who string) string {
 		return "/v1/executions/" + w.a.ask("POST", "/v1/jobs/a", "", who).header.Get("X-Orrery-Execution")
@@ -116,7 +123,7 @@ func TestOnlyAnApproverSeesTheArgumentsOfAWaitingRun(t *testing.T) {
 
 func TestTheGoClientHandlesItems(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "false", `"each":{"x":["p","q","r"]}`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "false", `"each":{"x":["p","q","r"]}`)).want(201, "")
 	ctx := t.Context()
 	c, err := public.New(w.b.outer.URL, public.Options{})
 	if err != nil {

@@ -9,9 +9,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -54,7 +55,7 @@ func (f jobFilter) request(c *call) (req *orrerypb.ListJobsRequest, err error) {
 	}
 	for _, notes := range []map[string]string{req.Metadata, req.Labels} {
 		for name := range notes {
-			if req.Masked && orrery.LooksSecret(name) {
+			if req.Masked && option.LooksSecret(name) {
 				return nil, statusError(
 					http.StatusForbidden, "%q may be a secret: filtering by it needs the role write",
 					name,
@@ -73,7 +74,7 @@ func (f jobFilter) request(c *call) (req *orrerypb.ListJobsRequest, err error) {
 func parseJobFilter(text string) (f jobFilter, err error) {
 	query, err := url.ParseQuery(strings.TrimPrefix(text, "?"))
 	if err != nil {
-		return f, orrery.Invalidf("filter: %v", err)
+		return f, check.Invalidf("filter: %v", err)
 	}
 	var known []string
 	for _, p := range paramsOf(typeOf[jobFilter]()) {
@@ -81,7 +82,7 @@ func parseJobFilter(text string) (f jobFilter, err error) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(query)) {
 		if base, _, _ := strings.Cut(name, "["); !slices.Contains(known, base) {
-			return f, orrery.Invalidf("filter: unknown parameter %q: expected %s", name, strings.Join(known, ", "))
+			return f, check.Invalidf("filter: unknown parameter %q: expected %s", name, strings.Join(known, ", "))
 		}
 	}
 	err = parseParams(&f, query, nil)

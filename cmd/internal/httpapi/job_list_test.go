@@ -13,11 +13,11 @@ import (
 // A list returns the requested fields, including recent runs.
 func TestJobsWithSomeFields(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job(
+	w.a.ask("POST", "/v1/jobs", jobJSON(
 		"good", "say --token=hunter2 hi\n  there", `"owner":"Anna"`, `"schedule":"0 30 4 * * *"`,
 	)).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("bad", "fail so", `"owner":"Ben"`)).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("long", "hang")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("bad", "fail so", `"owner":"Ben"`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("long", "hang")).want(201, "")
 	for _, path := range []string{"good/run?wait=30s", "good/run?wait=30s", "bad/run?wait=30s", "long/run"} {
 		w.a.ask("POST", "/v1/jobs/"+path, "").want(200, "")
 	}
@@ -65,7 +65,7 @@ func TestJobsWithSomeFields(t *testing.T) {
 // A caller that cannot see secrets cannot search by them.
 func TestSearchDoesNotFindSecrets(t *testing.T) {
 	w := newWorld(t, withTokens)
-	w.a.ask("POST", "/v1/jobs", job("good", "say --token=hunter2"), "Authorization: Bearer "+secret+"write").
+	w.a.ask("POST", "/v1/jobs", jobJSON("good", "say --token=hunter2"), "Authorization: Bearer "+secret+"write").
 		want(201, "")
 	w.a.ask("GET", "/v1/jobs?fields=name&search=hunter", "", "Authorization: Bearer "+secret+"read").want(200, `[]`)
 	w.a.ask("GET", "/v1/jobs?metadata[team]=a", "", with("read")).want(200, `[]`)
@@ -78,7 +78,7 @@ func TestServersOfAnOlderRelease_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true")).want(201, "")
 	w.a.former = 2
 	w.a.ask("GET", "/v1/jobs?search=a&fields=name", "").want(200, `[{"name":"a"}]`)
 	w.a.former = 1000

@@ -5,11 +5,12 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/pauses"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/plan"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -149,7 +150,7 @@ func writeJob(c *call, q writeJobParams) error {
 }
 
 // showWritten responds to a write with the job after it. job is what the write knows of its definition.
-func showWritten(c *call, status int, done gateway.Written, job orrery.Job) error {
+func showWritten(c *call, status int, done gateway.Written, job job.Job) error {
 	view, err := c.client().JobAfter(done, job)
 	if err != nil {
 		return err
@@ -176,7 +177,7 @@ func deleteJob(c *call) error {
 		return c.json(http.StatusOK, api.Job{ID: name, Name: name})
 	case err == nil:
 		return showJob(c, http.StatusOK, view)
-	case orrery.CodeOf(err) != orrery.Conflict || (len(view.GetDependents()) == 0 && cond.version != 0):
+	case check.CodeOf(err) != check.Conflict || (len(view.GetDependents()) == 0 && cond.version != 0):
 		// On a retry, the dependents may be gone.
 		return cond.explainConflict(err)
 	case c.acceptsProblems():
@@ -192,7 +193,7 @@ type renameParams struct {
 func renameJob(c *call, q renameParams) error {
 	name := c.r.PathValue("job")
 	if q.To == "" {
-		return orrery.Invalidf("to: missing: expected the new name")
+		return check.Invalidf("to: missing: expected the new name")
 	}
 	cond, err := c.condition(name)
 	if err != nil {
@@ -217,7 +218,7 @@ func detachJob(c *call, q detachParams) error {
 	if err != nil {
 		return err
 	}
-	return showWritten(c, http.StatusOK, done, orrery.Job{Name: name})
+	return showWritten(c, http.StatusOK, done, job.Job{Name: name})
 }
 
 func toggleJob(c *call) error { return toggle(c, &orrerypb.ToggleRequest{Flip: true}) }
@@ -247,7 +248,7 @@ func toggle(c *call, r *orrerypb.ToggleRequest) error {
 	}
 	c.setResultHeaders(done)
 	c.w.Header().Set("Location", c.r.URL.RequestURI())
-	return showWritten(c, http.StatusOK, done, orrery.Job{Name: r.Name})
+	return showWritten(c, http.StatusOK, done, job.Job{Name: r.Name})
 }
 
 func clearHistory(c *call) error {
@@ -256,5 +257,5 @@ func clearHistory(c *call) error {
 	if err != nil {
 		return err
 	}
-	return showWritten(c, http.StatusOK, done, orrery.Job{Name: name})
+	return showWritten(c, http.StatusOK, done, job.Job{Name: name})
 }

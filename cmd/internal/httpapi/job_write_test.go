@@ -23,9 +23,9 @@ func TestYAMLBodies(t *testing.T) {
 	).want(201, `"owner":"anna"`)
 	definition := w.a.ask("GET", "/v1/jobs/backup/definition", "")
 	w.a.ask("POST", "/v1/jobs:plan", definition.body).want(200, `"action":"none"`)
-	w.a.ask("POST", "/v1/jobs:plan", "[\n"+job("backup", "date")+"]", "Content-Type: application/json").
+	w.a.ask("POST", "/v1/jobs:plan", "[\n"+jobJSON("backup", "date")+"]", "Content-Type: application/json").
 		want(200, `"action":"update"`)
-	w.a.ask("POST", "/v1/jobs:plan", job("backup", "date")).want(200, `"name":"backup","action":"update"`) // alone
+	w.a.ask("POST", "/v1/jobs:plan", jobJSON("backup", "date")).want(200, `"name":"backup","action":"update"`) // alone
 	w.a.ask(
 		"POST",
 		"/v1/jobs:apply",
@@ -49,7 +49,7 @@ func TestYAMLBodies(t *testing.T) {
 
 func TestAPlanSaysWhatAnUpdateChanges(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("backup", "env PASSWORD=x1y2z3 true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("backup", "env PASSWORD=x1y2z3 true")).want(201, "")
 	plan := as[api.Plan](
 		w.a.ask("POST", "/v1/jobs:plan?next=3", "name: backup\nschdule: x\nschedule: \"30 2 * * *\"\nretries: 2\nexecutor: shell\nexecutor_config: {command: env PASSWORD=z3y2x1 true}\n").want(200, ""),
 	)
@@ -72,10 +72,10 @@ func TestAPlanSaysWhatAnUpdateChanges(t *testing.T) {
 // Applying its definition enables a job that a user had disabled.
 func TestPlanDetectsToggledJobs(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("backup", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("backup", "true")).want(201, "")
 	w.a.ask("POST", "/v1/jobs/backup/disable", "").want(200, "")
-	w.a.ask("POST", "/v1/jobs:plan", job("backup", "true")).want(200, `"action":"update","fields":["disabled"]`)
-	w.a.ask("POST", "/v1/jobs:plan", job("backup", "true", `"disabled":true`)).want(200, `"action":"none"`)
+	w.a.ask("POST", "/v1/jobs:plan", jobJSON("backup", "true")).want(200, `"action":"update","fields":["disabled"]`)
+	w.a.ask("POST", "/v1/jobs:plan", jobJSON("backup", "true", `"disabled":true`)).want(200, `"action":"none"`)
 }
 
 // Problem responses list all errors with their positions; plain text stays as in Dkron.
@@ -147,7 +147,7 @@ func TestAllErrorsAreReportedTogether(t *testing.T) {
 			t.Errorf("a plain-text client gets %s", got.body)
 		}
 	}
-	w.a.ask("POST", "/v1/jobs:plan", "["+job("a", "true")+`,{"name":"b","retries":"x","timeout":5}]`).
+	w.a.ask("POST", "/v1/jobs:plan", "["+jobJSON("a", "true")+`,{"name":"b","retries":"x","timeout":5}]`).
 		want(
 			400,
 			"Unable to parse payload: line 1, column 116: [1].retries: found a JSON string: expected a whole number",

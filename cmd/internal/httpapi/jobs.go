@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/plan"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -75,7 +75,7 @@ func showDefinition(c *call, q keysParams) error {
 	if err != nil {
 		return err
 	}
-	if !client.SeesSecrets(gateway.ScopeOf(view)) && bytes.Contains(text, []byte(orrery.Redacted)) {
+	if !client.SeesSecrets(gateway.ScopeOf(view)) && bytes.Contains(text, []byte(option.Redacted)) {
 		text = append([]byte(redactedComment), text...)
 	}
 	c.setETag(view.GetState().GetVersion())

@@ -11,17 +11,20 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 func TestJobLifecycle(t *testing.T) {
 	w := newWorld(t)
-	r := w.a.ask("POST", "/v1/jobs", job("backup", "true", `"tags":{"role":"web:1"}`, `"retries":2`, `"comand":"x"`))
+	r := w.a.ask(
+		"POST", "/v1/jobs", jobJSON("backup", "true", `"tags":{"role":"web:1"}`, `"retries":2`, `"comand":"x"`),
+	)
 	r.want(201, `"name":"backup"`)
 	for name, want := range map[string]string{
 		"Location":     "/v1/jobs/backup",
@@ -54,8 +57,8 @@ func TestJobLifecycle(t *testing.T) {
 		t.Error("not pretty")
 	}
 	w.a.ask("GET", "/v1/jobs/nobody", "").want(404, `no job "nobody"`)
-	w.a.ask("PUT", "/v1/jobs/backup", job("backup", "true", `"schedule":"@every 1h"`)).want(201, `"version":2`)
-	w.a.ask("PATCH", "/v1/jobs", job("backup", "true")).want(201, `"version":3`)
+	w.a.ask("PUT", "/v1/jobs/backup", jobJSON("backup", "true", `"schedule":"@every 1h"`)).want(201, `"version":2`)
+	w.a.ask("PATCH", "/v1/jobs", jobJSON("backup", "true")).want(201, `"version":3`)
 
 	toggled := w.a.ask("POST", "/v1/jobs/backup/toggle", "").want(200, `"disabled":true`)
 	if toggled.header.Get("Location") == "" {
@@ -80,7 +83,7 @@ func TestWriteSucceedsDespiteLaterChanges(t *testing.T) {
 		w.b.ask("DELETE", "/v1/jobs/backup", "").want(200, "")
 		return nil
 	}
-	leaderless := func(*world) error { return orrery.Errorf(orrery.Unavailable, "nobody leads") }
+	leaderless := func(*world) error { return check.Errorf(check.Unavailable, "nobody leads") }
 	for name, test := range map[string]struct {
 		method, path string
 		body         string
@@ -90,13 +93,13 @@ func TestWriteSucceedsDespiteLaterChanges(t *testing.T) {
 		shown        string
 	}{
 		"a put that was followed by another": {
-			"PUT", "/v1/jobs/backup", job("backup", "false"), changed, 201, 201, `"version":3`,
+			"PUT", "/v1/jobs/backup", jobJSON("backup", "false"), changed, 201, 201, `"version":3`,
 		},
 		"a put that was followed by a delete": {
-			"PUT", "/v1/jobs/backup", job("backup", "false"), deleted, 201, 201, `"command":"false"`,
+			"PUT", "/v1/jobs/backup", jobJSON("backup", "false"), deleted, 201, 201, `"command":"false"`,
 		},
 		"a put without a leader": {
-			"PUT", "/v1/jobs/backup", job("backup", "false"), leaderless, 201, 504, `the write succeeded`,
+			"PUT", "/v1/jobs/backup", jobJSON("backup", "false"), leaderless, 201, 504, `the write succeeded`,
 		},
 		"a toggle, and another": {"POST", "/v1/jobs/backup/toggle", "", changed, 200, 200, `"version":3`},
 		"a toggle, and a delete": {
@@ -109,7 +112,7 @@ func TestWriteSucceedsDespiteLaterChanges(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			for _, terse := range []bool{false, true} {
 				w := newWorld(t)
-				w.a.ask("POST", "/v1/jobs", job("backup", "true")).want(201, "")
+				w.a.ask("POST", "/v1/jobs", jobJSON("backup", "true")).want(201, "")
 				w.a.terse = terse
 				w.a.between = func() error { return test.between(w) }
 				status, shown := test.status, `"version":2`
@@ -128,7 +131,7 @@ func TestWriteSucceedsDespiteLaterChanges(t *testing.T) {
 // A job that was written by one member a moment ago can be run and deleted by another.
 func TestAMemberThatIsBehindAsksTheLeaderForAJob(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("backup", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("backup", "true")).want(201, "")
 	w.b.behind = true
 	w.b.ask("POST", "/v1/jobs/backup/run", "").want(200, `"name":"backup"`)
 	w.b.ask("DELETE", "/v1/jobs/backup", "").want(200, `"name":"backup"`)
@@ -158,18 +161,18 @@ func TestInvalidJobs(t *testing.T) {
 			400,
 			"Unable to parse payload: line 1, column 9: name: found a JSON number: expected a string in quotes",
 		},
-		"no name": {job("", "true"), 400, "Job validation failed: job name: missing"},
+		"no name": {jobJSON("", "true"), 400, "Job validation failed: job name: missing"},
 		"a name": {
-			job("a b", "true"), 400, "Job validation failed: job name \"a b\": ' ' at byte 1 is not allowed",
+			jobJSON("a b", "true"), 400, "Job validation failed: job name \"a b\": ' ' at byte 1 is not allowed",
 		},
 		"a payload": {
-			job("a", "true", `"notify":{"after":{"url":"http://x","payload":"{{.Nothing}}"}}`),
+			jobJSON("a", "true", `"notify":{"after":{"url":"http://x","payload":"{{.Nothing}}"}}`),
 			400,
 			"Job validation failed: notify.after.payload",
 		},
-		"a schedule": {job("a", "true", `"schedule":"sometimes"`), 400, `schedule "sometimes"`},
+		"a schedule": {jobJSON("a", "true", `"schedule":"sometimes"`), 400, `schedule "sometimes"`},
 		"a concurrency": {
-			job("a", "true", `"concurrency":"deny"`),
+			jobJSON("a", "true", `"concurrency":"deny"`),
 			400,
 			`Job validation failed: concurrency "deny": expected allow or forbid`,
 		},
@@ -199,7 +202,7 @@ func TestInvalidJobs(t *testing.T) {
 			`executor_config: expectCode "fine": expected codes such as`,
 		},
 		"a processor's option": {
-			job("a", "true", `"processors":{"files":{"logdir":"/tmp"}}`),
+			jobJSON("a", "true", `"processors":{"files":{"logdir":"/tmp"}}`),
 			400,
 			`processors: files: "logdir": files has no such option; did you mean log_dir?`,
 		},
@@ -242,7 +245,7 @@ func TestInvalidJobs(t *testing.T) {
 	if warning := r.header.Get("Warning"); !strings.Contains(warning, "no alive member offers executor kafka") {
 		t.Errorf("the warning is %q", warning)
 	}
-	w.a.ask("POST", "/v1/jobs", job("d", "true", `"command":"date"`)).
+	w.a.ask("POST", "/v1/jobs", jobJSON("d", "true", `"command":"date"`)).
 		want(400, "command and executor_config.command disagree")
 	r = w.a.ask(
 		"POST",
@@ -258,7 +261,7 @@ func TestInvalidJobs(t *testing.T) {
 // Every kind of write returns warnings about valid but probably unintended settings.
 func TestWarningsReachEveryWrite(t *testing.T) {
 	w := newWorld(t)
-	slack := job("a", "true", `"processors":{"slack":{"channel":"#ops"},"splunk":{}}`)
+	slack := jobJSON("a", "true", `"processors":{"slack":{"channel":"#ops"},"splunk":{}}`)
 	for _, r := range []reply{
 		w.a.ask("POST", "/v1/jobs", slack).want(201, `"slack":{"channel":"#ops"}`),
 		w.a.ask("PUT", "/v1/jobs/a", slack).want(201, `"splunk":{}`),
@@ -282,7 +285,7 @@ func TestWarningsReachEveryWrite(t *testing.T) {
 	}
 	var many []string
 	for i := range 100 {
-		many = append(many, job(fmt.Sprint("job", i), "true", `"processors":{"slack":{}}`))
+		many = append(many, jobJSON(fmt.Sprint("job", i), "true", `"processors":{"slack":{}}`))
 	}
 	r := restore(w.a, "file", "["+strings.Join(many, ",")+"]").want(200, "")
 	n := len(r.header.Values("Warning"))
@@ -301,15 +304,15 @@ func TestJobsAreCreatedInTheOrderOfTheirList(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
 			var list []string
-			var words []orrery.Job
+			var words []job.Job
 			for i := range 400 {
-				j := orrery.Job{Name: fmt.Sprintf("job%03d", i*7%400)}
+				j := job.Job{Name: fmt.Sprintf("job%03d", i*7%400)}
 				var need []string
 				if i%10 == 3 {
-					j.Needs = []orrery.Need{{Job: fmt.Sprintf("job%03d", (i+5)*7%400)}}
+					j.Needs = []job.Need{{Job: fmt.Sprintf("job%03d", (i+5)*7%400)}}
 					need = append(need, `"parent_job":"`+j.Needs[0].Job+`"`)
 				}
-				words, list = append(words, j), append(list, job(j.Name, "true", need...))
+				words, list = append(words, j), append(list, jobJSON(j.Name, "true", need...))
 			}
 			create(w, "["+strings.Join(list, ",")+"]")
 			response, err := w.a.Ask(t.Context(), &orrerypb.Request{
@@ -349,11 +352,11 @@ func TestNamesOfAnyScriptInPaths(t *testing.T) {
 	w := newWorld(t)
 	name := "резервная-копия"
 	path := "/v1/jobs/" + url.PathEscape(name)
-	r := w.a.ask("POST", "/v1/jobs", job(name, "true")).want(201, `"name":"`+name+`"`)
+	r := w.a.ask("POST", "/v1/jobs", jobJSON(name, "true")).want(201, `"name":"`+name+`"`)
 	if r.header.Get("Location") != path {
 		t.Errorf("it is at %s", r.header.Get("Location"))
 	}
-	w.a.ask("PUT", path, job(name, "true", `"retries":1`)).want(201, `"retries":1`)
+	w.a.ask("PUT", path, jobJSON(name, "true", `"retries":1`)).want(201, `"retries":1`)
 	w.a.ask("GET", path, "").want(200, `"name":"`+name+`"`)
 	w.a.ask("POST", path+"/run?wait=30s", "").want(200, `"success_count":1`)
 	w.a.ask("GET", path+"/executions", "").want(200, `"job_name":"`+name+`"`)
@@ -373,7 +376,7 @@ func TestEmptyConcurrencyComesBack(t *testing.T) {
 		`"concurrency":""`:                   "",
 		`"concurrency":"","overlap":"queue"`: "",
 	} {
-		shown := w.a.ask("POST", "/v1/jobs", job("a", "true", sent, `"labels":{"a":"b"}`)).
+		shown := w.a.ask("POST", "/v1/jobs", jobJSON("a", "true", sent, `"labels":{"a":"b"}`)).
 			want(201, `"concurrency":"`+want+`"`)
 		w.a.ask("PUT", "/v1/jobs/a", shown.body).want(201, `"concurrency":"`+want+`"`)
 		w.a.ask("GET", "/v1/jobs/a", "").want(200, `"labels":{"a":"b"}`)
@@ -383,7 +386,7 @@ func TestEmptyConcurrencyComesBack(t *testing.T) {
 
 func TestNeededJobIsNotDeleted(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("parent", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("parent", "true")).want(201, "")
 	w.a.ask(
 		"POST",
 		"/v1/jobs",
@@ -399,9 +402,9 @@ func TestNeededJobIsNotDeleted(t *testing.T) {
 
 func TestIfMatch(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("a", "false"), `If-Match: "1"`).want(201, `"version":2`)
-	w.a.ask("POST", "/v1/jobs", job("a", "true"), `If-Match: "1"`).want(412, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "false"), `If-Match: "1"`).want(201, `"version":2`)
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true"), `If-Match: "1"`).want(412, "")
 	w.a.ask("POST", "/v1/jobs/a/toggle", "", `If-Match: "1"`).want(412, "")
 	w.a.ask("DELETE", "/v1/jobs/a", "", `If-Match: "1"`).want(412, "")
 	w.a.ask("DELETE", "/v1/jobs/a", "", `If-Match: soon`).want(400, "If-Match soon: expected an ETag")
@@ -410,7 +413,7 @@ func TestIfMatch(t *testing.T) {
 
 func TestIdempotencyKey(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true")).want(201, "")
 	first := w.a.ask("POST", "/v1/jobs/a/run", "", "Idempotency-Key: k1").want(200, "").header.Get("X-Orrery-Execution")
 	again := w.a.ask("POST", "/v1/jobs/a/run", "", "Idempotency-Key: k1").want(200, "").header.Get("X-Orrery-Execution")
 	other := w.a.ask("POST", "/v1/jobs/a/run", "", "Idempotency-Key: k2").want(200, "").header.Get("X-Orrery-Execution")
@@ -419,13 +422,13 @@ func TestIdempotencyKey(t *testing.T) {
 	}
 	w.a.ask("DELETE", "/v1/jobs/a", "", "Idempotency-Key: k3").want(200, "")
 	w.a.ask("DELETE", "/v1/jobs/a", "", "Idempotency-Key: k3").want(200, `"name":"a"`)
-	w.a.ask("POST", "/v1/jobs", job("a", "true"), "X-Orrery-Issued: yesterday").want(400, "expected a time such as")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true"), "X-Orrery-Issued: yesterday").want(400, "expected a time such as")
 }
 
 func TestListsOfJobs(t *testing.T) {
 	w := newWorld(t)
 	for i, name := range []string{"c", "a", "e", "b", "d"} {
-		w.a.ask("POST", "/v1/jobs", job(name, "true", fmt.Sprintf(
+		w.a.ask("POST", "/v1/jobs", jobJSON(name, "true", fmt.Sprintf(
 			`"displayname":"Job %d","disabled":%v,"metadata":{"team":"t%d","all":"x"}`,
 			5-i, i%2 == 1, i%2,
 		))).want(201, "")
@@ -491,7 +494,7 @@ func TestListsLongerThanAPage_long(t *testing.T) {
 	w := newWorld(t)
 	var jobs []string
 	for i := range 2345 {
-		jobs = append(jobs, job(fmt.Sprintf("job-%04d", i), "true"))
+		jobs = append(jobs, jobJSON(fmt.Sprintf("job-%04d", i), "true"))
 	}
 	for some := range slices.Chunk(jobs, 200) { // under the race detector, one write of all outlasts its timeout
 		w.a.ask("POST", "/v1/jobs:apply", "["+strings.Join(some, ",")+"]").want(200, `"applied":true`)
@@ -515,11 +518,11 @@ func TestListsLongerThanAPage_long(t *testing.T) {
 
 func TestRunAndWait(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs?runoncreate", job("a", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs?runoncreate", jobJSON("a", "true")).want(201, "")
 	eventually(t, "it ran when it was created", func() bool {
 		return as[api.Job](w.a.ask("GET", "/v1/jobs/a", "")).SuccessCount == 1
 	})
-	r := w.a.ask("POST", "/v1/jobs?runoncreate=true", job("a", "true")).want(201, "")
+	r := w.a.ask("POST", "/v1/jobs?runoncreate=true", jobJSON("a", "true")).want(201, "")
 	if r.header.Get("X-Orrery-Execution") == "" {
 		t.Error("it did not run when it was replaced")
 	}
@@ -531,15 +534,15 @@ func TestRunAndWait(t *testing.T) {
 	).want(200, `"success_count":3`); r.header.Get("X-Orrery-Outcome") != "succeeded" {
 		t.Errorf("%v", r.header)
 	}
-	w.a.ask("POST", "/v1/jobs", job("bad", "false")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("bad", "false")).want(201, "")
 	if r := w.a.ask(
 		"POST", "/v1/jobs/bad/run?wait=30s", "",
 	).want(200, `"status":"failed"`); r.header.Get("X-Orrery-Outcome") != "failed" {
 		t.Errorf("%v", r.header)
 	}
-	w.a.ask("POST", "/v1/jobs", job("once", "true", `"ephemeral":true`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("once", "true", `"ephemeral":true`)).want(201, "")
 	w.a.ask("POST", "/v1/jobs/once/run?wait=30s", "").want(200, `"name":"once"`)
-	w.a.ask("POST", "/v1/jobs", job("long", "hang")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("long", "hang")).want(201, "")
 	if r := w.a.ask("POST", "/v1/jobs/long?wait=50ms", "").want(200, ""); r.header.Get("X-Orrery-Outcome") != "" {
 		t.Errorf("%v", r.header)
 	}
@@ -555,7 +558,7 @@ func TestEveryJobHasAStatus(t *testing.T) {
 		"success":     "true",
 		"untriggered": "true",
 	} {
-		m.ask("POST", "/v1/jobs", job(name, command)).want(201, "")
+		m.ask("POST", "/v1/jobs", jobJSON(name, command)).want(201, "")
 		if name != "untriggered" {
 			id := m.run(name)
 			if name == "cancelled" {
@@ -576,7 +579,14 @@ func TestEveryJobHasAStatus(t *testing.T) {
 
 func TestNextDueTimes(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "true", `"schedule":"0 30 4 * * *","timezone":"Europe/Berlin"`)).want(201, "")
+	w.a.ask(
+		"POST",
+		"/v1/jobs",
+		jobJSON("a", "true", `"schedule":"0 30 4 * * *","timezone":"Europe/Berlin"`),
+	).want(
+		201,
+		"",
+	)
 	dues := as[[]api.Occurrence](w.a.ask("GET", "/v1/jobs/a/next?count=400", ""))
 	if len(dues) != 400 || !dues[0].Due.After(time.Now()) || dues[1].Due.Sub(dues[0].Due) > 25*time.Hour {
 		t.Errorf("%d due times: %v", len(dues), dues[:2])
@@ -592,8 +602,8 @@ func TestNextDueTimes(t *testing.T) {
 
 func TestPlanAndApply(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("old", "true")).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("stays", "true", `"kill_grace":"10s"`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("old", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("stays", "true", `"kill_grace":"10s"`)).want(201, "")
 	w.a.ask(
 		"POST",
 		"/v1/jobs",
@@ -602,7 +612,7 @@ func TestPlanAndApply(t *testing.T) {
 	list := `{"prune":true,"jobs":[
 		{"name":"last","parent_job":"middle","executor":"shell","executor_config":{"command":"true"}},
 		{"name":"middle","parent_job":"first","executor":"shell","executor_config":{"command":"true"}},
-		` + job("stays", "true") + `,` + job("first", "true") + `]}`
+		` + jobJSON("stays", "true") + `,` + jobJSON("first", "true") + `]}`
 	plan := as[api.Plan](w.a.ask("POST", "/v1/jobs:plan", list))
 	result, _ := json.Marshal(plan)
 	var actions []string
@@ -624,21 +634,21 @@ func TestPlanAndApply(t *testing.T) {
 	if slices.ContainsFunc(again.Changes, func(c api.Change) bool { return c.Action != api.ActionNone }) {
 		t.Errorf("%+v", again)
 	}
-	changed := as[api.Plan](w.a.ask("POST", "/v1/jobs:plan", "["+job("stays", "false", `"retries":2`)+"]"))
+	changed := as[api.Plan](w.a.ask("POST", "/v1/jobs:plan", "["+jobJSON("stays", "false", `"retries":2`)+"]"))
 	if len(changed.Changes) != 1 || changed.Changes[0].Action != api.ActionUpdate ||
 		!slices.Equal(changed.Changes[0].Fields, []string{"retries", "executor_config"}) {
 		t.Errorf("%+v", changed)
 	}
 	for body, text := range map[string]string{
-		"[" + job("x", "true") + "," + job("x", "true") +
+		"[" + jobJSON("x", "true") + "," + jobJSON("x", "true") +
 			"]": `job "x": is in the list twice`,
-		"[" + job("x y", "true") + "," + job("", "true") + "]":                                         `job "":`,
+		"[" + jobJSON("x y", "true") + "," + jobJSON("", "true") + "]":                                 `job "":`,
 		`[{"name":"x","parent_job":"nobody","executor":"shell","executor_config":{"command":"true"}}]`: `job "x": specified parent job not found: "nobody"`,
 		`[{"name":"x","schedule":"@daily","retries":-1,"executor":"shell"}]`:                           "Job validation failed: job \"x\": retries -1: must not be negative\njob \"x\": executor_config: command: missing",
 		`{"prune":true}`: "jobs: missing: prune would delete all jobs",
 		`{"prune":true,"jobs":[{"name":"x","parent_job":"first","executor":"shell","executor_config":{"command":"true"}}]}`:                                                                       `specified parent job not found: "first"`,
 		`[{"name":"x","needs":[{"job":"y"}],"executor":"shell","executor_config":{"command":"true"}},{"name":"y","needs":[{"job":"x"}],"executor":"shell","executor_config":{"command":"true"}}]`: "needs itself",
-		`[` + job("r1", "true") + `,` + job("r2", "true") +
+		`[` + jobJSON("r1", "true") + `,` + jobJSON("r2", "true") +
 			`,{"name":"x","needs":[{"job":"r1"},{"job":"r2"}],"executor":"shell","executor_config":{"command":"true"}}]`: "have no common upstream job",
 		"[{]": "Unable to parse payload",
 	} {
@@ -652,7 +662,7 @@ func TestPlanAndApply(t *testing.T) {
 // Enabling and disabling are idempotent.
 func TestAJobIsEnabledOrDisabled(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "true", `"schedule":"@daily"`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true", `"schedule":"@daily"`)).want(201, "")
 	for _, test := range []struct {
 		verb, shown, version string
 	}{
@@ -673,7 +683,7 @@ func TestAJobIsEnabledOrDisabled(t *testing.T) {
 // Each error names its limit.
 func TestLimitsOfARequest(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true")).want(201, "")
 	for request, want := range map[string]string{
 		"GET /v1/jobs?_start=x":                            `_start "x": expected a number from 0 to`,
 		"GET /v1/jobs?_end=x":                              `_end "x": expected a number`,
@@ -714,7 +724,7 @@ func TestUnknownFieldsGetAWarning(t *testing.T) {
 		"PUT /v1/cluster/config": `{"oddly":"UTC"}`,
 		"POST /v1/jobs:plan":     `{"jobs":[],"oddly":true}`,
 		"POST /v1/jobs":          "name: a\noddly: x\nschedule: \"@daily\"\nexecutor: shell\nexecutor_config: {command: date}\n",
-		"PUT /v1/jobs/b":         strings.Replace(job("b", "true"), "{", `{"oddly":1,`, 1),
+		"PUT /v1/jobs/b":         strings.Replace(jobJSON("b", "true"), "{", `{"oddly":1,`, 1),
 	} {
 		method, path, _ := strings.Cut(request, " ")
 		r := w.a.ask(method, path, body)
@@ -722,7 +732,7 @@ func TestUnknownFieldsGetAWarning(t *testing.T) {
 			t.Errorf("%s: %d %s, warned of %q", request, r.status, r.body, r.header["Warning"])
 		}
 	}
-	result := lines(restore(w.a, "file", "["+strings.Replace(job("c", "true"), "{", `{"oddly":1,`, 1)+"]"))
+	result := lines(restore(w.a, "file", "["+strings.Replace(jobJSON("c", "true"), "{", `{"oddly":1,`, 1)+"]"))
 	if !strings.Contains(result[0], "ignored unknown fields: oddly") {
 		t.Errorf("a restore returns %q", result)
 	}
@@ -731,12 +741,12 @@ func TestUnknownFieldsGetAWarning(t *testing.T) {
 // Each filter finds the one job that differs by it, in a list and in a bulk action.
 func TestEachFilterOfJobs(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job(
+	w.a.ask("POST", "/v1/jobs", jobJSON(
 		"one", "false", `"owner":"Ann"`, `"metadata":{"k":"v"}`, `"labels":{"l":"m"}`, `"displayname":"first"`,
 	)).want(201, "")
 	w.a.ask("POST", "/v1/jobs/one/run?wait=30s", "").want(200, "")
 	w.a.ask("POST", "/v1/jobs/one/disable", "").want(200, "")
-	w.a.ask("POST", "/v1/jobs", job("two", "hang")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("two", "hang")).want(201, "")
 	w.a.run("two")
 	eventually(t, "two runs", func() bool { return strings.Contains(w.a.ask("GET", "/v1/busy", "").body, "two") })
 	for _, filter := range []string{
@@ -784,16 +794,16 @@ func TestVersionsOfAJob(t *testing.T) {
 // A job that an earlier release accepted can be edited even if one of its values is now invalid. That value cannot
 // be copied to a new job, and other errors are still rejected.
 func TestAJobOfAnEarlierReleaseCanBeEdited(t *testing.T) {
-	for field, spoil := range map[string]func(*orrery.Job){
-		"owner_email":          func(j *orrery.Job) { j.OwnerEmail = "the ops team" },
-		"executor_config: env": func(j *orrery.Job) { j.ExecutorConfig["env"] = "DSN=user:secret://db@host" },
-		"notify.after.payload": func(j *orrery.Job) {
-			j.Notify.After = orrery.Webhook{URL: "http://127.0.0.1/", Payload: "see secret://db"}
+	for field, spoil := range map[string]func(*job.Job){
+		"owner_email":          func(j *job.Job) { j.OwnerEmail = "the ops team" },
+		"executor_config: env": func(j *job.Job) { j.ExecutorConfig["env"] = "DSN=user:secret://db@host" },
+		"notify.after.payload": func(j *job.Job) {
+			j.Notify.After = job.Webhook{URL: "http://127.0.0.1/", Payload: "see secret://db"}
 		},
 	} {
 		t.Run(field, func(t *testing.T) {
 			w := newWorld(t)
-			old := orrery.Job{
+			old := job.Job{
 				Name:           "old",
 				Schedule:       "@manually",
 				Executor:       "shell",

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -26,10 +26,10 @@ func kubernetesJob(name string, options map[string]string, more string) string {
 }
 
 // wantStored checks a job as the state has it, and that neither its file nor its export would change it.
-func (w *world) wantStored(name, file string, rules int, onLost orrery.OnLost) {
+func (w *world) wantStored(name, file string, rules int, onLost job.OnLost) {
 	w.t.Helper()
 	shown := as[api.Job](w.a.ask("GET", "/v1/jobs/"+name, "").want(200, ""))
-	job, err := shown.ToDomain(orrery.ClusterConfig{})
+	job, err := shown.ToDomain(job.ClusterConfig{})
 	if err != nil || shown.Rules != rules || job.OnLost != onLost {
 		w.t.Errorf("%s: rules %d and on_lost %v, want %d and %v: %v", file, shown.Rules, job.OnLost, rules, onLost, err)
 	}
@@ -43,11 +43,11 @@ func (w *world) wantStored(name, file string, rules int, onLost orrery.OnLost) {
 
 func TestOnLostOfAPodDoesNotDrift(t *testing.T) {
 	w := newWorld(t)
-	for more, want := range map[string]orrery.OnLost{
-		``:                     orrery.OnLostWait,
-		`"on_lost":"wait",`:    orrery.OnLostWait,
-		`"on_lost":"retry",`:   orrery.OnLostRetry,
-		`"overlap":"replace",`: orrery.OnLostRetry,
+	for more, want := range map[string]job.OnLost{
+		``:                     job.OnLostWait,
+		`"on_lost":"wait",`:    job.OnLostWait,
+		`"on_lost":"retry",`:   job.OnLostRetry,
+		`"overlap":"replace",`: job.OnLostRetry,
 	} {
 		file := kubernetesJob("a", commonOptions, more)
 		written, _ := json.Marshal(as[api.Job](w.a.ask("POST", "/v1/jobs", file).want(201, "")))
@@ -59,7 +59,7 @@ func TestOnLostOfAPodDoesNotDrift(t *testing.T) {
 func TestAStoredJobKeepsItsPluginNamedKubernetes(t *testing.T) {
 	for _, options := range []map[string]string{commonOptions, pluginOptions} {
 		w := newWorldOf(t, 6)
-		old := orrery.Job{Name: "a", Schedule: "@manually", Executor: "kubernetes", ExecutorConfig: options}
+		old := job.Job{Name: "a", Schedule: "@manually", Executor: "kubernetes", ExecutorConfig: options}
 		response, err := w.a.Ask(t.Context(), &orrerypb.Request{
 			Author: &orrerypb.Author{Who: "old", Member: "old", Admin: true},
 			Body:   &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: wire.FromJob(old)}},
@@ -68,18 +68,18 @@ func TestAStoredJobKeepsItsPluginNamedKubernetes(t *testing.T) {
 			t.Fatal(response, err)
 		}
 		file := kubernetesJob("a", options, "")
-		w.wantStored("a", file, 6, orrery.OnLostRetry)
+		w.wantStored("a", file, 6, job.OnLostRetry)
 		w.Raise(store.Version)
-		w.wantStored("a", file, 6, orrery.OnLostRetry)
+		w.wantStored("a", file, 6, job.OnLostRetry)
 
 		w.a.ask("POST", "/v1/jobs", edited(file)).want(201, "")
-		w.wantStored("a", edited(file), 6, orrery.OnLostRetry)
+		w.wantStored("a", edited(file), 6, job.OnLostRetry)
 		file = strings.Replace(file, `"report"`, `"other","namespace":"b"`, 1)
 		w.a.ask("POST", "/v1/jobs:apply", "["+file+"]").want(200, "your plugin")
-		w.wantStored("a", file, 6, orrery.OnLostRetry)
+		w.wantStored("a", file, 6, job.OnLostRetry)
 
 		w.a.ask("POST", "/v1/jobs", kubernetesJob("a", commonOptions, `"rules":8,`)).want(201, "")
-		w.wantStored("a", kubernetesJob("a", commonOptions, ""), 0, orrery.OnLostWait)
+		w.wantStored("a", kubernetesJob("a", commonOptions, ""), 0, job.OnLostWait)
 	}
 }
 

@@ -8,10 +8,10 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/plan"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -102,7 +102,7 @@ func withList(c *call, use func(plan.Text) error) error {
 func planJobs(c *call, q planParams) error {
 	o := q.options()
 	o.Next = q.Next
-	o.Latest = c.op.needs.role > orrery.RoleRead
+	o.Latest = c.op.needs.role > access.RoleRead
 	return withList(c, func(text plan.Text) error {
 		changes, err := c.api.planner.Plan(c.client(), text, o)
 		if err != nil {

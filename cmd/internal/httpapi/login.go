@@ -11,10 +11,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/login"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -111,8 +112,8 @@ func admitLogin(c *call) (*logins, error) {
 	c.w.Header().Set("Cache-Control", "no-store")
 	l := c.api.Auth.logins.Load()
 	if l == nil {
-		return nil, orrery.Errorf(
-			orrery.NotFound, "this member has no identity provider: set oidc-issuer on all members that browsers reach",
+		return nil, check.Errorf(
+			check.NotFound, "this member has no identity provider: set oidc-issuer on all members that browsers reach",
 		)
 	}
 	if !l.rates.limiter(sourceOf(c.r)).Allow() {
@@ -135,7 +136,7 @@ func beginLogin(c *call) error {
 		return err
 	}
 	if (pending.Challenge != "" && !login.IsChallenge(pending.Challenge)) || pending.Port < 0 || pending.Port > 65535 {
-		return orrery.Invalidf("the link is damaged: expected the whole address that orrery login has printed")
+		return check.Invalidf("the link is damaged: expected the whole address that orrery login has printed")
 	}
 	if len(pending.Return) > maxReturn {
 		pending.Return = ""
@@ -143,7 +144,7 @@ func beginLogin(c *call) error {
 	next, err := l.provider.Begin(c.r.Context(), pending.Flow)
 	if err != nil {
 		c.api.log.Warn("a login could not begin", "error", err)
-		return orrery.Errorf(orrery.Unavailable, "%v", err)
+		return check.Errorf(check.Unavailable, "%v", err)
 	}
 	l.putCookie(c, flowCookie(pending.Flow.State()), pending, flowLasts)
 	return c.json(http.StatusOK, api.LoginStarted{URL: next})
@@ -261,7 +262,7 @@ func noRole(p login.Person) error {
 	facts := append([]string{p.Name + " has no role in any scope"}, p.Gaps...)
 	if i := slices.IndexFunc(p.Groups, func(group string) bool { return strings.Contains(group, "@") }); i >= 0 {
 		facts = append(facts, "to give a role to a group whose name looks like an email "+
-			"address, write it as "+orrery.GroupPrefix+p.Groups[i])
+			"address, write it as "+access.GroupPrefix+p.Groups[i])
 	}
 	reports := "no groups"
 	if len(p.Groups) > 0 {

@@ -114,8 +114,17 @@ func TestALoginBeginsOnOneMemberAndCountsOnAll(t *testing.T) {
 			t.Errorf("%s: %s until %v", m.name, got, s.ExpiresAt)
 		}
 	}
-	o.browse(o.b, "PUT", "/v1/jobs/cart", job("cart", "true"), "Sec-Fetch-Site: cross-site").want(403, "another origin")
-	o.browse(o.b, "PUT", "/v1/jobs/cart", job("cart", "true")).want(201, "shop")
+	o.browse(
+		o.b,
+		"PUT",
+		"/v1/jobs/cart",
+		jobJSON("cart", "true"),
+		"Sec-Fetch-Site: cross-site",
+	).want(
+		403,
+		"another origin",
+	)
+	o.browse(o.b, "PUT", "/v1/jobs/cart", jobJSON("cart", "true")).want(201, "shop")
 
 	session, _ := url.Parse(external + "/v1/session")
 	copied := o.jar.Cookies(session)
@@ -200,7 +209,7 @@ func TestOneAddressCannotFloodTheProvider(t *testing.T) {
 func TestAProxyVouchesForPeople(t *testing.T) {
 	o := newOffice(t)
 	const proxy, user, groups = "Authorization: Bearer of the proxy", "Remote-User: dev", "Remote-Groups: other, shop-devs"
-	o.b.ask("PUT", "/v1/jobs/cart", job("cart", "true"), proxy, user, groups).want(201, "shop")
+	o.b.ask("PUT", "/v1/jobs/cart", jobJSON("cart", "true"), proxy, user, groups).want(201, "shop")
 	o.b.ask("POST", "/v1/jobs/cart/run", "", proxy, "Remote-User: guest@example.com").want(403, "read in shop")
 	o.b.ask("GET", "/v1/jobs", "", proxy, "Remote-User: shop-devs").want(403, "no role")
 	o.b.ask("GET", "/v1/snapshot", "", proxy, user, groups).want(403, "")

@@ -20,7 +20,7 @@ func TestALongListOfJobs_long(t *testing.T) {
 	w := newWorld(t)
 	var all []string
 	for i := range jobs {
-		all = append(all, job(fmt.Sprintf("job-%04d", i), "true", `"description":"`+strings.Repeat("x", 1000)+`"`))
+		all = append(all, jobJSON(fmt.Sprintf("job-%04d", i), "true", `"description":"`+strings.Repeat("x", 1000)+`"`))
 	}
 	for some := range slices.Chunk(all, 500) {
 		w.a.ask("POST", "/v1/jobs:apply", "["+strings.Join(some, ",")+"]").want(200, "")

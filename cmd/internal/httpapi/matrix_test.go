@@ -12,12 +12,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse/worker"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -120,8 +121,8 @@ func fakeWorkers(o *httpapi.Options) {
 	o.Rehearse = func(context.Context, worker.Order, func(float64)) (*api.Rehearsal, error) {
 		return &api.Rehearsal{}, nil
 	}
-	o.TestRun = func(context.Context, *orrerypb.RunAttempt, func(spool.Record) error) (orrery.Result, error) {
-		return orrery.Result{}, nil
+	o.TestRun = func(context.Context, *orrerypb.RunAttempt, func(spool.Record) error) (execution.Result, error) {
+		return execution.Result{}, nil
 	}
 }
 
@@ -203,7 +204,7 @@ type cell struct {
 	// prepare creates what the call consumes, or repairs what an earlier one did. Its result replaces $id.
 	prepare func(w *teams, r room) string
 	undo    string      // a path to POST to afterwards
-	needs   orrery.Role // if it is more than the operation's role
+	needs   access.Role // if it is more than the operation's role
 	futile  bool        // there is nothing to act on, so an allowed call ends with 409
 	always  bool        // the status is 200 even if the answer is a refusal
 	person  bool        // tokens of the cluster cannot do it
@@ -413,7 +414,7 @@ var cells = map[string]cell{
 	"bulk": {
 		body:    `{"action":"disable","jobs":["%-spare"]}`,
 		prepare: spare,
-		needs:   orrery.RoleWrite,
+		needs:   access.RoleWrite,
 		always:  true,
 	},
 	"deleteJob": {path: "/v1/jobs/%-spare", prepare: spare},
@@ -557,7 +558,7 @@ var cells = map[string]cell{
 // where returns the scope whose roles apply in a room.
 func (r room) where() string {
 	if r.scope == "" {
-		return orrery.AllScopes
+		return access.AllScopes
 	}
 	return r.scope
 }
@@ -573,7 +574,7 @@ func changedScope(w *teams, r room) string {
 // credential is a token with what it is worth.
 type credential struct {
 	name, token string
-	rights      orrery.Rights // nil: it is refused
+	rights      access.Rights // nil: it is refused
 	isToken     bool          // of the cluster
 }
 
@@ -584,25 +585,25 @@ func (w *teams) credentials() []credential {
 	all := []credential{
 		{name: "none"}, {name: "revoked", token: revoked.Token},
 		{name: "key of a trigger", token: "key of shop"},
-		{"ping", w.token("ping", "shop", "ping").Token, orrery.Rights{"shop": orrery.RolePing}, true},
-		{"behind a proxy", w.token("proxy", "*", "proxy").Token, orrery.Rights{"shop": orrery.RoleAdmin}, false},
-		{"person without roles", w.login("bob", time.Hour, "interns"), orrery.Rights{}, false},
+		{"ping", w.token("ping", "shop", "ping").Token, access.Rights{"shop": access.RolePing}, true},
+		{"behind a proxy", w.token("proxy", "*", "proxy").Token, access.Rights{"shop": access.RoleAdmin}, false},
+		{"person without roles", w.login("bob", time.Hour, "interns"), access.Rights{}, false},
 		{
 			"reader by address",
 			w.login("anna@EXAMPLE.com", time.Hour, "anna@EXAMPLE.com"),
-			orrery.Rights{"shop": orrery.RoleRead},
+			access.Rights{"shop": access.RoleRead},
 			false,
 		},
-		{"admin of shop", w.login("carl", time.Hour, "shop-admins"), orrery.Rights{"shop": orrery.RoleAdmin}, false},
-		{"admin of all", w.login("dora", time.Hour, "platform"), orrery.Rights{"*": orrery.RoleAdmin}, false},
+		{"admin of shop", w.login("carl", time.Hour, "shop-admins"), access.Rights{"shop": access.RoleAdmin}, false},
+		{"admin of all", w.login("dora", time.Hour, "platform"), access.Rights{"*": access.RoleAdmin}, false},
 	}
-	for role := orrery.RoleRead; role <= orrery.RoleAdmin; role++ {
+	for role := access.RoleRead; role <= access.RoleAdmin; role++ {
 		for _, scope := range []string{"shop", "*"} {
-			if scope == "shop" || role < orrery.RoleAdmin {
+			if scope == "shop" || role < access.RoleAdmin {
 				all = append(all, credential{
 					role.String() + " in " + scope,
 					w.token(role.String(), scope, role.String()).Token,
-					orrery.Rights{scope: role},
+					access.Rights{scope: role},
 					true,
 				})
 			}
@@ -673,10 +674,10 @@ func (who credential) may(op httpapi.Operation, c cell, r room) bool {
 	case op.Public || who.rights == nil || (c.person && who.isToken):
 		return op.Public
 	case op.Cluster || c.cluster:
-		return who.rights.May(role, orrery.AllScopes)
-	case r.scope == "any", r.scope == "" && strings.HasSuffix(op.ID, "Calendar") && role == orrery.RoleRead:
+		return who.rights.May(role, access.AllScopes)
+	case r.scope == "any", r.scope == "" && strings.HasSuffix(op.ID, "Calendar") && role == access.RoleRead:
 		// Those are for everyone.
-		return role == orrery.RoleNone || len(who.rights.Where(role)) > 0
+		return role == access.RoleNone || len(who.rights.Where(role)) > 0
 	}
 	return who.rights.May(role, r.scope)
 }
@@ -717,7 +718,7 @@ func (w *teams) check(m *member, who credential, op httpapi.Operation, c cell, r
 	if may && c.undo != "" {
 		w.a.ask("POST", c.undo, "", boss).want(200, "")
 	}
-	if !who.rights.May(orrery.RoleRead, orrery.AllScopes) {
+	if !who.rights.May(access.RoleRead, access.AllScopes) {
 		for _, name := range plantedName.FindAllString(fmt.Sprint(answer.Header(), answer.Body), -1) {
 			isForAll := strings.HasSuffix(name, "-n-days") ||
 				(name == planted+"-n" && strings.Contains(answer.Body.String(), planted+"-n-days")) ||

@@ -4,10 +4,10 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -155,7 +155,7 @@ func (a *API) member(name string) (api.Member, error) {
 			return m, nil
 		}
 	}
-	return api.Member{}, orrery.Errorf(orrery.NotFound, "no member %q", name)
+	return api.Member{}, check.Errorf(check.NotFound, "no member %q", name)
 }
 
 func showLeader(c *call) error {
@@ -165,7 +165,7 @@ func showLeader(c *call) error {
 			return c.json(http.StatusOK, m)
 		}
 	}
-	return orrery.Errorf(orrery.NotFound, "no leader is known")
+	return check.Errorf(check.NotFound, "no leader is known")
 }
 
 func showIsLeader(c *call) error {
@@ -212,7 +212,7 @@ func drain(c *call) error {
 	case m.Remote != nil:
 		err = drainRemote(c, m, yes)
 	case m.Status != api.MemberAlive:
-		err = orrery.Errorf(orrery.Conflict, "member %q is not alive: it gets no work anyway", name)
+		err = check.Errorf(check.Conflict, "member %q is not alive: it gets no work anyway", name)
 	default:
 		return forward(c, name, c.api.self+" is not "+name)
 	}
@@ -241,7 +241,7 @@ func removeMember(c *call) error {
 		case m.Remote != nil && err != nil:
 			return err
 		case m.Remote != nil:
-			return orrery.Errorf(orrery.NotFound, "no member %q", name)
+			return check.Errorf(check.NotFound, "no member %q", name)
 		}
 	}
 	if !c.who.Forwarded {
@@ -250,7 +250,7 @@ func removeMember(c *call) error {
 		}
 	}
 	if unknown == nil && m.Status == api.MemberAlive {
-		return orrery.Errorf(orrery.Conflict,
+		return check.Errorf(check.Conflict,
 			"member %q is alive: ask it to leave, or, if it has just stopped, try again once it is listed as failed", name)
 	}
 	m.Name = name
@@ -294,7 +294,7 @@ func removeAbsent(c *call, m api.Member, unknown error) error {
 	}
 	if mayVote {
 		err := c.api.backend.RemovePeer(c.r.Context(), m.Name)
-		if err != nil && orrery.CodeOf(err) != orrery.NotFound {
+		if err != nil && check.CodeOf(err) != check.NotFound {
 			return err
 		}
 		m.Server = m.Server || err == nil
@@ -332,7 +332,7 @@ func removeDisplaced(c *call, worker *orrerypb.WorkerRecord) error {
 func withSpelling(c *call, name string, unknown error) error {
 	for _, m := range c.api.backend.Members() {
 		if m.Name != name && strings.EqualFold(m.Name, name) {
-			return orrery.Errorf(orrery.NotFound, "no member %q: did you mean %s?", name, m.Name)
+			return check.Errorf(check.NotFound, "no member %q: did you mean %s?", name, m.Name)
 		}
 	}
 	return unknown
@@ -372,7 +372,7 @@ func saveRecording(c *call, q recordingParams) error {
 	if about, err := c.api.backend.Recording(); err != nil {
 		return err
 	} else if about.Limit == 0 {
-		return orrery.Errorf(orrery.NotFound, "%s has no recording: recording is 0 in its configuration", about.Member)
+		return check.Errorf(check.NotFound, "%s has no recording: recording is 0 in its configuration", about.Member)
 	}
 	c.w.Header().Set("Content-Type", "application/octet-stream")
 	c.w.Header().Set("Content-Disposition", `attachment; filename="orrery.recording"`)

@@ -5,10 +5,10 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -17,7 +17,7 @@ func namedRoutes(kind string) []operation {
 	list := "/v1/" + kind + "s"
 	one := "/v1/" + kind + "s/{name}"
 	id := strings.ToUpper(kind[:1]) + kind[1:]
-	changes := map[string]access{
+	changes := map[string]requirement{
 		api.KindCalendar: writeScope,
 		api.KindPause:    writeScope,
 		api.KindResource: writeScope,
@@ -148,12 +148,12 @@ func putNamed(c *call, q dryRunParams) error {
 func deleteNamed(c *call) error {
 	kind, name := c.op.kind, c.r.PathValue("name")
 	all, err := readNamed(c, false)
-	if err != nil && orrery.CodeOf(err) != orrery.NotFound { // the leader may know it, or this may be a retry
+	if err != nil && check.CodeOf(err) != check.NotFound { // the leader may know it, or this may be a retry
 		return err
 	}
 	view := append(all, api.NamedView{Kind: kind, Name: name})[0]
 	err = writeNamed(c, &orrerypb.WriteNamed{Named: &orrerypb.Named{Kind: kind, Name: name}, Delete: true})
-	if _, precondition := errors.AsType[httpError](err); orrery.CodeOf(err) == orrery.Conflict && !precondition {
+	if _, precondition := errors.AsType[httpError](err); check.CodeOf(err) == check.Conflict && !precondition {
 		return inUse(err, view.Users)
 	}
 	return c.reply(view, err)
@@ -161,7 +161,7 @@ func deleteNamed(c *call) error {
 
 // inUse adds to the refusal of a deletion what depends on its object.
 func inUse(err error, dependents []string) error {
-	return &gateway.Refusal{Cause: orrery.Errorf(orrery.Conflict, "%s", err), Dependents: dependents}
+	return &gateway.Refusal{Cause: check.Errorf(check.Conflict, "%s", err), Dependents: dependents}
 }
 
 // writeNamed makes a write under the condition in the request's headers.

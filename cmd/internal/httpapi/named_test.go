@@ -18,7 +18,7 @@ func inDays(n int) string { return time.Now().UTC().AddDate(0, 0, n).Format(time
 
 // scheduled returns the definition of a job that runs true on a schedule.
 func scheduled(name, schedule string, more ...string) string {
-	return strings.Replace(job(name, "true", more...), "@manually", schedule, 1)
+	return strings.Replace(jobJSON(name, "true", more...), "@manually", schedule, 1)
 }
 
 func (m *member) dueTimes(job string, count int) []api.Occurrence {
@@ -219,7 +219,7 @@ scope: shop
 		Prune: true,
 	})
 	w.a.ask("POST", "/v1/jobs:apply", string(only)).want(400, "prune would delete all jobs")
-	w.a.ask("POST", "/v1/jobs:apply?prune", `[`+job("b", "true")+`]`).want(200, `"delete"`)
+	w.a.ask("POST", "/v1/jobs:apply?prune", `[`+jobJSON("b", "true")+`]`).want(200, `"delete"`)
 	w.a.ask("GET", "/v1/pauses/report", "").want(200, "")
 }
 

@@ -12,10 +12,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 const (
@@ -132,7 +132,7 @@ func (c *call) noteOldClient(err error) {
 		failure = "may have failed: " + c.oldClientRisk
 	case err == nil:
 	case snapshot ||
-		(statusOf(orrery.CodeOf(err)) == http.StatusInternalServerError && c.r.Context().Err() == nil && c.w.code == 0):
+		(statusOf(check.CodeOf(err)) == http.StatusInternalServerError && c.r.Context().Err() == nil && c.w.code == 0):
 		failure = "failed: " + err.Error()
 	default:
 		return

@@ -17,10 +17,10 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	diff "github.com/google/go-cmp/cmp"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -70,7 +70,7 @@ func TestResponseHeadersAreDescribed(t *testing.T) {
 // Most HTTP libraries ask for JSON on their own, also in programs that read errors as text.
 func TestErrorsAreTextUnlessProblemsAreAccepted(t *testing.T) {
 	w := newWorld(t)
-	bad := job("a", "true", `"schedule":"@at badtime"`)
+	bad := jobJSON("a", "true", `"schedule":"@at badtime"`)
 	for _, accept := range []string{"*/*", "application/json", "application/json, text/plain, */*"} {
 		r := w.a.ask("POST", "/v1/jobs", bad, "Accept: "+accept)
 		if !strings.HasPrefix(r.body, "Job validation failed: can't parse job schedule") ||
@@ -79,7 +79,7 @@ func TestErrorsAreTextUnlessProblemsAreAccepted(t *testing.T) {
 		}
 	}
 	p := as[api.Problem](w.a.ask("POST", "/v1/jobs", bad, "Accept: application/json, application/problem+json"))
-	if p.Code != orrery.Invalid {
+	if p.Code != check.Invalid {
 		t.Errorf("%+v", p)
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/access"
 )
 
 // operations is the whole API.
@@ -62,7 +62,7 @@ type operation struct {
 	path       string
 	id         string
 	summary    string
-	needs      access
+	needs      requirement
 	common     []reflect.Type // the parts of [commonParams] that apply
 	body       bodyKind
 	status     int          // on success; 0 is 200
@@ -147,9 +147,9 @@ const (
 	anything  = "*/*"
 )
 
-// access is what an operation asks of its caller. The zero value asks nothing.
-type access struct {
-	role  orrery.Role
+// requirement is what an operation asks of its caller. The zero value asks nothing.
+type requirement struct {
+	role  access.Role
 	reach reach
 }
 
@@ -164,15 +164,15 @@ const (
 )
 
 var (
-	public       = access{}
-	knownCaller  = access{reach: anyCaller}
-	readScope    = access{orrery.RoleRead, someScope}
-	runScope     = access{orrery.RoleRun, someScope}
-	writeScope   = access{orrery.RoleWrite, someScope}
-	adminScope   = access{orrery.RoleAdmin, someScope}
-	readCluster  = access{orrery.RoleRead, allScopes}
-	writeCluster = access{orrery.RoleWrite, allScopes}
-	adminCluster = access{orrery.RoleAdmin, allScopes}
+	public       = requirement{}
+	knownCaller  = requirement{reach: anyCaller}
+	readScope    = requirement{access.RoleRead, someScope}
+	runScope     = requirement{access.RoleRun, someScope}
+	writeScope   = requirement{access.RoleWrite, someScope}
+	adminScope   = requirement{access.RoleAdmin, someScope}
+	readCluster  = requirement{access.RoleRead, allScopes}
+	writeCluster = requirement{access.RoleWrite, allScopes}
+	adminCluster = requirement{access.RoleAdmin, allScopes}
 )
 
 // narrowParams are those of every operation that reads in some scope.

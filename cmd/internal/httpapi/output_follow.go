@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // followOutput responds with the output of an attempt as server-sent events, until the attempt ends.
@@ -20,7 +20,7 @@ func followOutput(c *call, q outputParams, part output.Part) error {
 	}
 	from, ok := output.ParsePosition(cmp.Or(last, "0"))
 	if !ok {
-		return orrery.Invalidf("Last-Event-ID, or after, %q: expected the id of an earlier event or the value of %s",
+		return check.Invalidf("Last-Event-ID, or after, %q: expected the id of an earlier event or the value of %s",
 			last, headerFollow)
 	}
 	events := c.events()
@@ -45,11 +45,11 @@ func (o outputEvents) RelayMember(member string) error {
 	h := http.Header{"Accept": c.r.Header.Values("Accept"), "Last-Event-Id": c.r.Header.Values("Last-Event-ID")}
 	response, err := peers{c.api.backend}.getFor(c.client(), member, c.r.URL.RequestURI(), h)
 	if err != nil {
-		return orrery.Errorf(orrery.Unavailable, "the output is on %s, which cannot be reached: %v", member, err)
+		return check.Errorf(check.Unavailable, "the output is on %s, which cannot be reached: %v", member, err)
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return orrery.Errorf(orrery.Unavailable, "the output is on %s, which answered %s", member, response.Status)
+		return check.Errorf(check.Unavailable, "the output is on %s, which answered %s", member, response.Status)
 	}
 	var event strings.Builder // buffers a whole event, since heartbeats may come in between
 	for lines := bufio.NewReader(response.Body); ; {

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -127,7 +127,7 @@ func TestMalformedRecordsOfAWorkerAreNotFollowed(t *testing.T) {
 			t.Errorf("%.40q gave %v", body, r)
 			return nil
 		})
-		if orrery.CodeOf(err) != orrery.Unavailable {
+		if check.CodeOf(err) != check.Unavailable {
 			t.Errorf("%.40q: %v", body, err)
 		}
 	}

@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // To search many runs, a client lists them and asks for each attempt. So it sees the progress, and can stop
@@ -40,7 +40,7 @@ type unrecordedParams struct {
 }
 
 func listUnrecorded(c *call, q unrecordedParams) error {
-	return c.reply(c.api.outputs.Unrecorded(c.client(), orrery.ExecutionID(q.FromID), orrery.ExecutionID(q.ToID)))
+	return c.reply(c.api.outputs.Unrecorded(c.client(), execution.ID(q.FromID), execution.ID(q.ToID)))
 }
 
 // maxMatchedLines is the highest limit of a search.

@@ -4,10 +4,10 @@ import "testing"
 
 func TestAnyMemberSearchesAnOutput(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "hang Disk full")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "hang Disk full")).want(201, "")
 	path := "/v1/jobs/a/executions/" + w.a.run("a") + "/output"
 	w.a.next(w.a.listen(path+"?follow"), "output", "Disk full") // it has started
-	w.a.ask("POST", "/v1/jobs", job("short", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("short", "true")).want(201, "")
 	short := "/v1/jobs/short/executions/" +
 		w.a.ask("POST", "/v1/jobs/short?wait=30s", "").want(200, "").header.Get("X-Orrery-Execution") + "/output"
 	for _, m := range []*member{w.a, w.b} {

@@ -9,9 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -22,7 +23,7 @@ type wrote struct {
 }
 
 func (w wrote) Follow(
-	_ context.Context, _ orrery.AttemptID, _ spool.Stream, offset int64, each func(spool.Record) error,
+	_ context.Context, _ execution.AttemptID, _ spool.Stream, offset int64, each func(spool.Record) error,
 ) (end spool.End, err error) {
 	for i, text := range w.records {
 		if int64(i) >= offset && err == nil {
@@ -32,7 +33,7 @@ func (w wrote) Follow(
 	return spool.End{Next: int64(len(w.records)), Truncated: true}, err
 }
 
-func (wrote) CreatedNs(orrery.AttemptID) int64 { return 0 }
+func (wrote) CreatedNs(execution.AttemptID) int64 { return 0 }
 
 type writer struct {
 	alone
@@ -107,7 +108,7 @@ func TestRecordWriterReportsDisconnect(t *testing.T) {
 
 func TestAMalformedPositionIsInvalid(t *testing.T) {
 	for _, q := range []outputParams{{After: "x"}, {After: "1", LastEventID: "1-"}} {
-		if err := followOutput(&call{}, q, output.Part{}); orrery.CodeOf(err) != orrery.Invalid {
+		if err := followOutput(&call{}, q, output.Part{}); check.CodeOf(err) != check.Invalid {
 			t.Errorf("%+v: %v", q, err)
 		}
 	}

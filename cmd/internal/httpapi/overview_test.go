@@ -12,9 +12,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -22,17 +22,17 @@ import (
 func TestOverview(t *testing.T) {
 	w := newWorld(t)
 	for n := range 7 {
-		coloured := job(
+		coloured := jobJSON(
 			fmt.Sprintf("bad%d", n), "fail first line\n10%\r\x1b]0;title\x1b\\\x1b[1;31mthe last\x1b[0m line\r\n\x1b[K",
 			`"owner":"Anna"`,
 		)
 		w.a.ask("POST", "/v1/jobs", strings.ReplaceAll(coloured, `\x1b`, `\u001b`)).want(201, "")
 		w.a.ask("POST", fmt.Sprintf("/v1/jobs/bad%d?wait=30s", n), "").want(200, "")
 	}
-	w.a.ask("POST", "/v1/jobs", job("good", "true", `"disabled":true`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("good", "true", `"disabled":true`)).want(201, "")
 	w.a.ask("POST", "/v1/jobs/good?wait=30s", "").want(200, "")
-	w.a.ask("POST", "/v1/jobs", job("long", "hang", `"overlap":"queue"`)).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("nowhere", "true", `"tags":{"role":"db"}`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("long", "hang", `"overlap":"queue"`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("nowhere", "true", `"tags":{"role":"db"}`)).want(201, "")
 	for _, name := range []string{"long", "long", "nowhere", "nowhere"} {
 		w.a.ask("POST", "/v1/jobs/"+name, "").want(200, "")
 	}
@@ -93,11 +93,11 @@ func TestOverviewCounts(t *testing.T) {
 	m := counting{
 		newWorld(t).a,
 		&orrerypb.Count{Disabled: 1, Running: 2, Retrying: 3, Held: 4, Ready: 5, Cut: true, Ends: []uint64{
-			orrery.OutcomeSucceeded: 6,
-			orrery.OutcomeFailed:    7,
-			orrery.OutcomeLost:      8,
-			orrery.OutcomeCancelled: 9,
-			orrery.OutcomeSkipped:   10,
+			execution.OutcomeSucceeded: 6,
+			execution.OutcomeFailed:    7,
+			execution.OutcomeLost:      8,
+			execution.OutcomeCancelled: 9,
+			execution.OutcomeSkipped:   10,
 		}},
 	}
 	r := httptest.NewRecorder()
@@ -157,7 +157,7 @@ func TestOverviewWhenTheLeaderDoesNotRespond(t *testing.T) {
 func TestOverviewOrdersByWhenFailuresBegan(t *testing.T) {
 	w := newWorld(t)
 	for _, name := range []string{"old", "new"} {
-		w.a.ask("POST", "/v1/jobs", job(name, "fail")).want(201, "")
+		w.a.ask("POST", "/v1/jobs", jobJSON(name, "fail")).want(201, "")
 	}
 	for _, name := range []string{"old", "new", "old", "old"} {
 		w.a.ask("POST", "/v1/jobs/"+name+"?wait=30s", "").want(200, "")
@@ -187,7 +187,7 @@ func TestOverviewCountsFailuresByTenMinutes(t *testing.T) {
 	byMinute[59] = 8
 	r := httptest.NewRecorder()
 	httpapi.New(counting{
-		newWorld(t).a, &orrerypb.Count{Ends: make([]uint64, orrery.OutcomeSkipped+1), Failures: byMinute},
+		newWorld(t).a, &orrerypb.Count{Ends: make([]uint64, execution.OutcomeSkipped+1), Failures: byMinute},
 	}, httpapi.Options{}).
 		ServeHTTP(r, httptest.NewRequest("GET", "http://127.0.0.1/v1/overview", nil))
 	o := as[api.Overview](reply{t: t, status: r.Code, body: r.Body.String()})

@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/schema"
 	"github.com/orrery-scheduler/orrery/cmd/internal/web"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 var pageRoutes = []operation{{
@@ -95,7 +95,7 @@ func serveUI(c *call) error {
 	}
 	file := web.Find(name)
 	if file == nil {
-		return orrery.Errorf(orrery.NotFound, "the web interface has no file %q: start at ui/", name)
+		return check.Errorf(check.NotFound, "the web interface has no file %q: start at ui/", name)
 	}
 	file.Serve(c.w, c.r, c.w.acceptsGzip)
 	return nil
@@ -104,7 +104,7 @@ func serveUI(c *call) error {
 // serveManual serves a file of the manual. Like the other files, it needs no login.
 func serveManual(c *call, path string) error {
 	if c.api.opts.Manual == nil {
-		return orrery.Errorf(orrery.NotFound, "this build has no manual")
+		return check.Errorf(check.NotFound, "this build has no manual")
 	}
 	name, below := strings.CutPrefix(path, "manual/")
 	if !below {
@@ -114,7 +114,7 @@ func serveManual(c *call, path string) error {
 	}
 	file := c.api.opts.Manual(name, c.r.URL.Query().Get("q"))
 	if file == nil {
-		return orrery.Errorf(orrery.NotFound, "the manual has no page %q: its contents are at ui/manual/", name)
+		return check.Errorf(check.NotFound, "the manual has no page %q: its contents are at ui/manual/", name)
 	}
 	file.Serve(c.w, c.r, c.w.acceptsGzip)
 	return nil

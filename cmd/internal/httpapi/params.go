@@ -15,7 +15,6 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
@@ -78,10 +77,10 @@ type listParams struct {
 
 func (q listParams) validate() error {
 	if p := q.page(); p.End < p.Start {
-		return orrery.Invalidf("_end %d: expected at least _start, %d", p.End, p.Start)
+		return check.Invalidf("_end %d: expected at least _start, %d", p.End, p.Start)
 	}
 	if !slices.Contains([]string{"", "ASC", "DESC"}, strings.ToUpper(q.Order)) {
-		return orrery.Invalidf("_order %q: expected ASC or DESC", q.Order)
+		return check.Invalidf("_order %q: expected ASC or DESC", q.Order)
 	}
 	return nil
 }
@@ -125,7 +124,7 @@ type numberText string
 func parseNumber(name, text string, limit int) (int, error) {
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 0 || n > limit {
-		return 0, orrery.Invalidf("%s %q: expected a number from 0 to %d", name, text, limit)
+		return 0, check.Invalidf("%s %q: expected a number from 0 to %d", name, text, limit)
 	}
 	return n, nil
 }
@@ -230,18 +229,18 @@ func (p param) parse(field reflect.Value, values []string) (err error) {
 		*into, err = parseNumber(p.name, cmp.Or(text, "0"), cmp.Or(limit, math.MaxInt))
 	case *time.Duration:
 		if err := (*api.Duration)(into).UnmarshalText([]byte(text)); err != nil {
-			return orrery.Invalidf("%s %v", p.name, err)
+			return check.Invalidf("%s %v", p.name, err)
 		}
 		if limit, _ := time.ParseDuration(p.Tag.Get("max")); *into < 0 || *into > limit {
-			return orrery.Invalidf("%s %s: expected a duration from 0 to %s", p.name, *into, limit)
+			return check.Invalidf("%s %s: expected a duration from 0 to %s", p.name, *into, limit)
 		}
 	case encoding.TextUnmarshaler:
 		if err := into.UnmarshalText([]byte(text)); err != nil {
-			return orrery.Invalidf("%s %v", p.name, err)
+			return check.Invalidf("%s %v", p.name, err)
 		}
 	default:
 		if enum := p.Tag.Get("enum"); enum != "" && text != "" && !slices.Contains(strings.Split(enum, ","), text) {
-			return orrery.Invalidf("%s %q: expected %s", p.name, text, check.OrList(strings.Split(enum, ",")))
+			return check.Invalidf("%s %q: expected %s", p.name, text, check.OrList(strings.Split(enum, ",")))
 		}
 		field.SetString(text)
 	}

@@ -8,7 +8,7 @@ import (
 // Each type of parameter rejects an invalid value with its name, the value and what is expected.
 func TestInvalidParameters(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true")).want(201, "")
 	for request, want := range map[string]string{
 		"GET /v1/jobs?_start=x":                         `_start "x": expected a number from 0 to 2147483647`,
 		"GET /v1/jobs?_start=2&_end=1":                  "_end 1: expected at least _start, 2",

@@ -1,9 +1,9 @@
 package httpapi
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/pauses"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 )
 
 var pauseRoutes = []operation{{
@@ -57,7 +57,7 @@ type missedParams struct {
 	Missed string `query:"missed" enum:"skip,once,all" doc:"which of the held due times run: none, the latest of each job, or all. Default: the pause's missed, or the job's misfire"`
 }
 
-func (q missedParams) value() (m orrery.Missed) {
+func (q missedParams) value() (m pause.Missed) {
 	_ = m.UnmarshalText([]byte(q.Missed)) // checked against the enum
 	return m
 }

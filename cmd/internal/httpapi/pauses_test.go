@@ -125,7 +125,7 @@ func TestSkipAndDisableUntilArePauses(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs", scheduled(long, schedule, `"timezone":"Asia/Tokyo"`)).want(201, "")
 	w.a.ask("POST", "/v1/jobs/"+long+"/pause?until="+inDays(5)+"T09:00", "").
 		want(200, `"until":"`+inDays(5)+`T00:00:00Z"`)
-	w.a.ask("POST", "/v1/jobs", job("manual", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("manual", "true")).want(201, "")
 	w.a.ask("POST", "/v1/jobs/manual/skip", "").want(409, "no due time")
 	w.a.ask("PUT", "/v1/pauses/skip-a", "scope: shop").want(200, "")
 	w.a.ask("POST", "/v1/jobs/a/skip", "").want(409, "another purpose")
@@ -181,7 +181,7 @@ func TestAPauseOfOneJobNamesItsCause(t *testing.T) {
 	want("disable-a", "disable", "a, from ")
 	w.a.ask("POST", "/v1/pauses/disable-a/end", "").want(200, `"ended":{"pause":"disable-a"`)
 
-	w.a.ask("POST", "/v1/jobs", job("b", "false", `"schedule":"@every 1s"`, `"pause_after":1`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("b", "false", `"schedule":"@every 1s"`, `"pause_after":1`)).want(201, "")
 	eventually(t, "b is paused", func() bool {
 		return strings.Contains(w.a.ask("GET", "/v1/pauses", "").body, "failing-b")
 	})

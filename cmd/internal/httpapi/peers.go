@@ -13,10 +13,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // peerTimeout is how long to wait for another member's output or status, for which there is a local fallback.
@@ -121,7 +121,7 @@ func (p peers) drainWorker(ctx context.Context, name, method string) error {
 			return nil
 		}
 	}
-	return orrery.Errorf(orrery.Unknown, "remote worker %s did not confirm: see its log; orrery pause --members TAG=VALUE and orrery member delete work without its help", name)
+	return check.Errorf(check.Unknown, "remote worker %s did not confirm: see its log; orrery pause --members TAG=VALUE and orrery member delete work without its help", name)
 }
 
 // members returns the leader's list of members, which has their resources, or else this member's.

@@ -48,7 +48,7 @@ func TestARevokedProxyVouchesForNobody(t *testing.T) {
 		return []string{"Authorization: Bearer " + token, "Remote-User: dev", "Remote-Groups: shop-devs"}
 	}
 	// The worker remembers the token.
-	o.b.ask("PUT", "/v1/jobs/cart", job("cart", "true"), through(created.Token)...).want(201, "")
+	o.b.ask("PUT", "/v1/jobs/cart", jobJSON("cart", "true"), through(created.Token)...).want(201, "")
 	onServer := o.a.listen("/v1/events", through(created.Token)...)
 	onWorker := o.b.listen("/v1/events", through(created.Token)...)
 	o.a.ask("DELETE", "/v1/tokens/"+created.ID, "", byAdmin).want(200, "")

@@ -9,8 +9,11 @@ import (
 	"strconv"
 	"unicode/utf8"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -70,12 +73,12 @@ func ping(c *call, q pingParams) error {
 	key := c.r.PathValue("key")
 	job := c.r.PathValue("job")
 	signal := c.r.PathValue("signal")
-	c.r.URL.Path = pingPrefix + orrery.Redacted
+	c.r.URL.Path = pingPrefix + option.Redacted
 	c.r.URL.RawPath = ""
 	p := &orrerypb.PingRequest{Name: job, RunId: q.RunID, From: auth.HostOf(c.r.RemoteAddr)}
-	if orrery.IsUUID(key) && signal == "" {
+	if option.IsUUID(key) && signal == "" {
 		if err := setSignal(p, job); err == nil {
-			p.UuidHash = orrery.HashUUID(key)
+			p.UuidHash = option.HashUUID(key)
 			p.Name = ""
 			signal = job
 		}
@@ -86,8 +89,8 @@ func ping(c *call, q pingParams) error {
 	}
 	h := c.w.Header()
 	h.Set("Content-Type", "text/plain; charset=utf-8")
-	h.Set("Cache-Control", "no-store")                           // a proxy must pass each ping on
-	h.Set("Ping-Body-Limit", strconv.Itoa(orrery.MaxOutputTail)) // runitor sends as much of the end of the output
+	h.Set("Cache-Control", "no-store")                              // a proxy must pass each ping on
+	h.Set("Ping-Body-Limit", strconv.Itoa(execution.MaxOutputTail)) // runitor sends as much of the end of the output
 	return c.send(http.StatusOK, []byte("OK"))
 }
 
@@ -96,7 +99,7 @@ func sendPing(c *call, p *orrerypb.PingRequest, key, signal string) (err error) 
 		return err
 	}
 	if len(p.RunId) > maxRunID || !utf8.ValidString(p.RunId) {
-		return orrery.Invalidf("rid: expected a text of at most %d bytes, such as a UUID", maxRunID)
+		return check.Invalidf("rid: expected a text of at most %d bytes, such as a UUID", maxRunID)
 	}
 	if err := identifyPinger(c, p, key); err != nil {
 		return err
@@ -111,8 +114,8 @@ func sendPing(c *call, p *orrerypb.PingRequest, key, signal string) (err error) 
 	}
 	defer give()
 	err = c.client().Ping(p)
-	if code := orrery.CodeOf(err); code == orrery.Unavailable || code == orrery.Unknown {
-		return orrery.Errorf(code, "the ping is not confirmed: send it again") // the reason would name members
+	if code := check.CodeOf(err); code == check.Unavailable || code == check.Unknown {
+		return check.Errorf(code, "the ping is not confirmed: send it again") // the reason would name members
 	}
 	if p.UuidHash != "" {
 		c.api.Auth.guesses.record(c.r, auth.HashToken(p.UuidHash), err == nil)
@@ -124,10 +127,10 @@ func sendPing(c *call, p *orrerypb.PingRequest, key, signal string) (err error) 
 func identifyPinger(c *call, p *orrerypb.PingRequest, key string) error {
 	switch {
 	case p.UuidHash != "":
-		c.who = withRole("", store.WayKey, orrery.RolePing)
+		c.who = withRole("", store.WayKey, access.RolePing)
 		return c.api.Auth.guesses.wait(c, auth.HashToken(p.UuidHash))
 	case p.Name == "":
-		return orrery.Errorf(orrery.NotFound, "expected /ping/KEY/JOB or /ping/UUID")
+		return check.Errorf(check.NotFound, "expected /ping/KEY/JOB or /ping/UUID")
 	case c.api.Auth.isOpen() && c.r.Header.Get("Sec-Fetch-Site") == "cross-site": // even a GET has effects
 		return statusError(http.StatusForbidden, "pages of other sites cannot ping a cluster without tokens")
 	case c.api.Auth.isOpen():
@@ -136,7 +139,7 @@ func identifyPinger(c *call, p *orrerypb.PingRequest, key string) error {
 	}
 	who, err := c.api.Auth.findToken(c, key)
 	c.who = who
-	if err == nil && len(who.Rights.Where(orrery.RoleRead)) > 0 {
+	if err == nil && len(who.Rights.Where(access.RoleRead)) > 0 {
 		return statusError(
 			http.StatusForbidden,
 			"token %q is not for pings: ping URLs end up in logs, so the key must have the role ping and no other",
@@ -159,7 +162,7 @@ func setSignal(p *orrerypb.PingRequest, signal string) error {
 		// Windows has 32 bits, with or without a sign.
 		p.Signal = &orrerypb.PingRequest_ExitCode{ExitCode: uint32(code)}
 	default:
-		return orrery.Invalidf("the path must end with the job, or with start, fail, log or an exit code")
+		return check.Invalidf("the path must end with the job, or with start, fail, log or an exit code")
 	}
 	return nil
 }
@@ -170,7 +173,7 @@ func readTail(body io.Reader) (tail []byte, truncated bool, err error) {
 		var n int
 		n, err = body.Read(piece)
 		tail = append(tail, piece[:n]...)
-		if surplus := len(tail) - orrery.MaxOutputTail; surplus > 0 {
+		if surplus := len(tail) - execution.MaxOutputTail; surplus > 0 {
 			tail, truncated = slices.Delete(tail, 0, surplus), true
 		}
 	}

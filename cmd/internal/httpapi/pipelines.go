@@ -12,11 +12,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/idtoken"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -51,7 +52,7 @@ const (
 // pass is the content of an exchanged token.
 type pass struct {
 	Name      string          `json:"name"`
-	Pipelines []string        `json:"pipelines"` // see [orrery.Pipeline.Reference]
+	Pipelines []string        `json:"pipelines"` // see [access.Pipeline.Reference]
 	Expires   time.Time       `json:"expires"`
 	Run       api.PipelineRun `json:"run,omitzero"`
 }
@@ -97,7 +98,7 @@ func admitRun(c *call, raw string) (p pass, err error) {
 	if err != nil {
 		return p, errCannotVerify
 	} else if len(expecting) == 0 {
-		return p, orrery.Errorf(orrery.Forbidden, "no scope has a pipeline with %s", token.Addressing())
+		return p, check.Errorf(check.Forbidden, "no scope has a pipeline with %s", token.Addressing())
 	}
 	if err := c.api.idTokens.Verify(c.r.Context(), token); err != nil {
 		return p, err
@@ -108,7 +109,7 @@ func admitRun(c *call, raw string) (p pass, err error) {
 		ID:     cmp.Or(token.Show("run_id"), token.Show("pipeline_id")),
 		Commit: token.Show("sha"),
 	}
-	var highest orrery.Role
+	var highest access.Role
 	for _, pipeline := range expecting {
 		if pipeline.Mismatch(token.IDToken) != "" {
 			continue
@@ -120,11 +121,11 @@ func admitRun(c *call, raw string) (p pass, err error) {
 	}
 	switch n := len(p.Pipelines); {
 	case n == 0:
-		return p, orrery.Errorf(orrery.Forbidden, "no pipeline of a scope matches %s%s",
+		return p, check.Errorf(check.Forbidden, "no pipeline of a scope matches %s%s",
 			token.Run(), whyUnmatched(token, expecting))
 	case n > maxMatches:
-		return p, orrery.Errorf(
-			orrery.Conflict,
+		return p, check.Errorf(
+			check.Conflict,
 			"%d pipelines match %s: expected at most %d; give them different audiences",
 			n,
 			token.Run(),
@@ -186,7 +187,7 @@ func (a *Authenticator) holderOf(c *call, p pass) (caller, error) {
 	}
 	grants, err := a.gateway.AsMember(ctx).GrantsOf(who.Caller)
 	switch {
-	case orrery.CodeOf(err) == orrery.Forbidden:
+	case check.CodeOf(err) == check.Forbidden:
 		return caller{}, c.challenge(err.Error())
 	case err != nil:
 		return caller{}, errCannotVerify

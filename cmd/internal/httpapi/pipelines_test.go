@@ -65,9 +65,9 @@ func TestAPipelineHasItsRoleInItsScope(t *testing.T) {
 	review := w.runOf(idtokentest.GitHub("acme/shop", "review-7"))
 	lab := w.runOf(idtokentest.GitLab("acme/lab", "main"))
 	for _, m := range []*member{w.a, w.b} {
-		m.ask("POST", "/v1/jobs:apply", "["+job("from-"+m.name, "true")+"]", deploy).want(200, `"create"`)
-		m.ask("POST", "/v1/jobs:plan", "["+job("other", "true")+"]", review).want(200, `"create"`)
-		m.ask("POST", "/v1/jobs:apply", "["+job("other", "true")+"]", review).want(403, "needs the role write")
+		m.ask("POST", "/v1/jobs:apply", "["+jobJSON("from-"+m.name, "true")+"]", deploy).want(200, `"create"`)
+		m.ask("POST", "/v1/jobs:plan", "["+jobJSON("other", "true")+"]", review).want(200, `"create"`)
+		m.ask("POST", "/v1/jobs:apply", "["+jobJSON("other", "true")+"]", review).want(403, "needs the role write")
 		m.ask("GET", "/v1/jobs/zebra-b-job", "", deploy).want(404, "")
 		// Not taken for the job's key.
 		m.ask("POST", "/v1/jobs/shop-secret/run?p.id=1", "", review).want(403, "needs the role run")
@@ -88,7 +88,7 @@ func TestAPipelinesAuditRowNamesItsRun(t *testing.T) {
 		{Actor: "anna", ID: "4711", Commit: idtokentest.Commit}: onMain,
 		{Actor: "ben", ID: "815", Commit: idtokentest.Commit}:   idtokentest.GitLab("acme/lab", "main"),
 	} {
-		w.a.ask("POST", "/v1/jobs:apply", "["+job(want.Actor, "true")+"]", w.runOf(claims)).want(200, "")
+		w.a.ask("POST", "/v1/jobs:apply", "["+jobJSON(want.Actor, "true")+"]", w.runOf(claims)).want(200, "")
 		rows := as[[]api.AuditRow](w.a.ask("GET", "/v1/audit?job="+want.Actor, "", boss))
 		if len(rows) != 1 || rows[0].Run != want {
 			t.Errorf("got %+v, want one row with %+v", rows, want)
@@ -179,7 +179,7 @@ func TestChangingAPipelineEndsItsTokens(t *testing.T) {
 	w := newPipelines(t)
 	deploy, review := w.runOf(onMain), w.runOf(idtokentest.GitHub("acme/shop", "review-7"))
 	w.apply(w.fill(strings.Replace(shopPipelines, "role: write", "role: run", 1)))
-	w.b.ask("POST", "/v1/jobs", job("new", "true"), deploy).want(403, "needs the role write")
+	w.b.ask("POST", "/v1/jobs", jobJSON("new", "true"), deploy).want(403, "needs the role write")
 	w.apply(w.fill(strings.Replace(shopPipelines, "heads/main", "heads/live", 1)))
 	w.b.ask("GET", "/v1/jobs", "", deploy).want(401, "changed or removed")
 	w.b.ask("GET", "/v1/jobs", "", review).want(200, "")
@@ -237,7 +237,7 @@ func TestAScopeLetsOtherTokensRead(t *testing.T) {
 	w.apply("{scope: billing, run_as: any, read_tokens: [shop/*]}")
 	w.a.ask("GET", "/v1/jobs/zebra-b-job", "", other).want(200, "")
 	review := w.runOf(idtokentest.GitHub("acme/shop", "review-7"))
-	w.a.ask("POST", "/v1/jobs:plan?scope=billing", "["+job("new", "true")+"]", review).
+	w.a.ask("POST", "/v1/jobs:plan?scope=billing", "["+jobJSON("new", "true")+"]", review).
 		want(403, `write in scope "billing"`)
 	w.apply("{scope: billing, run_as: any}")
 	w.a.ask("GET", "/v1/jobs/zebra-b-job", "", ci).want(404, "")

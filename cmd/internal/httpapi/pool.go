@@ -3,10 +3,10 @@ package httpapi
 import (
 	"sync"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 )
 
-// A pool limits concurrent work of one kind on a member. A team gets only its [orrery.Share] of what the others leave.
+// A pool limits concurrent work of one kind on a member. A team gets only its [access.Share] of what the others leave.
 type pool struct {
 	limit int64
 
@@ -22,7 +22,7 @@ func (p *pool) take(who caller) (give func()) {
 	team := who.team()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if own := p.byTeam[team]; p.all >= p.limit || (team != "" && own >= orrery.Share(p.limit-(p.all-own))) {
+	if own := p.byTeam[team]; p.all >= p.limit || (team != "" && own >= access.Share(p.limit-(p.all-own))) {
 		return nil
 	}
 	p.add(team, 1)
@@ -44,7 +44,7 @@ func (p *pool) add(team string, n int64) {
 // team returns the scope that a caller's work counts for: the first in which it has its highest role. It is "" if the
 // caller has that role in the whole cluster, or has none.
 func (who caller) team() (team string) {
-	highest := who.Rights[orrery.AllScopes]
+	highest := who.Rights[access.AllScopes]
 	for scope, role := range who.Rights {
 		if role > highest || (role == highest && scope < team) {
 			team, highest = scope, role

@@ -3,19 +3,19 @@ package httpapi
 import (
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/access"
 )
 
-func callerWith(name string, r orrery.Rights) caller {
+func callerWith(name string, r access.Rights) caller {
 	return caller{Caller: gateway.Caller{Name: name, Rights: r}}
 }
 
 func TestATeamLeavesRoomInEachPool(t *testing.T) {
-	shop := callerWith("ci", orrery.Rights{"shop": orrery.RoleWrite})
-	person := callerWith("ann", orrery.Rights{"*": orrery.RoleRead, "data": orrery.RoleRead, "shop": orrery.RoleRun})
-	data := callerWith("ci", orrery.Rights{"data": orrery.RoleWrite})
-	admin := callerWith("root", orrery.Rights{"*": orrery.RoleAdmin, "shop": orrery.RoleAdmin})
+	shop := callerWith("ci", access.Rights{"shop": access.RoleWrite})
+	person := callerWith("ann", access.Rights{"*": access.RoleRead, "data": access.RoleRead, "shop": access.RoleRun})
+	data := callerWith("ci", access.Rights{"data": access.RoleWrite})
+	admin := callerWith("root", access.Rights{"*": access.RoleAdmin, "shop": access.RoleAdmin})
 	fill := func(p *pool, who caller) (given []func()) {
 		for give := p.take(who); give != nil; give = p.take(who) {
 			given = append(given, give)
@@ -43,9 +43,9 @@ func TestATeamLeavesRoomInEachPool(t *testing.T) {
 
 func TestTokensOfOneNameHaveTheirOwnRequests(t *testing.T) {
 	s := shares{open: map[string]int{}}
-	for s.take(callerWith("ci", orrery.Rights{"shop": orrery.RoleRead})) {
+	for s.take(callerWith("ci", access.Rights{"shop": access.RoleRead})) {
 	}
-	if !s.take(callerWith("ci", orrery.Rights{"data": orrery.RoleRead})) {
+	if !s.take(callerWith("ci", access.Rights{"data": access.RoleRead})) {
 		t.Error("the token of another scope is refused")
 	}
 }

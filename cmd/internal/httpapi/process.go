@@ -8,8 +8,8 @@ import (
 	"os"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 var processRoutes = []operation{{
@@ -93,7 +93,7 @@ func sendHealth(c *call, status int, h api.Health) error {
 
 func serveMetrics(c *call) error {
 	if c.api.opts.Metrics == nil {
-		return orrery.Errorf(orrery.NotFound, "this member has no metrics")
+		return check.Errorf(check.NotFound, "this member has no metrics")
 	}
 	c.api.opts.Metrics.ServeHTTP(c.w, c.r)
 	return nil

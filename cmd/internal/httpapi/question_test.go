@@ -11,9 +11,11 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/question"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -56,15 +58,15 @@ func TestQuestionsAreAnsweredAsTheGatewayDoes(t *testing.T) {
 		return r
 	}
 	put := func(name, command string) *orrerypb.Job {
-		return wire.FromJob(orrery.Job{
+		return wire.FromJob(job.Job{
 			Name:           name,
 			Schedule:       "@manually",
 			Executor:       "shell",
 			ExecutorConfig: map[string]string{"command": command},
-			Overlap:        orrery.OverlapQueue,
+			Overlap:        job.OverlapQueue,
 			QueueLimit:     5,
-			Retry:          orrery.Retry{Max: 2, Backoff: orrery.Backoff{Initial: time.Second, Factor: 1500}},
-			Notify:         orrery.Notify{After: orrery.Webhook{URL: "http://receivers.test/" + name}},
+			Retry:          job.Retry{Max: 2, Backoff: job.Backoff{Initial: time.Second, Factor: 1500}},
+			Notify:         job.Notify{After: job.Webhook{URL: "http://receivers.test/" + name}},
 		})
 	}
 	hang := put("hang", "hang")
@@ -77,11 +79,11 @@ func TestQuestionsAreAnsweredAsTheGatewayDoes(t *testing.T) {
 	}
 	m.sendQuestion(write("2", &orrerypb.Request{
 		Body: &orrerypb.Request_PutJob{
-			PutJob: &orrerypb.PutJobRequest{Job: put("brief", "say "+strings.Repeat("x", 2*orrery.MaxOutputTail))},
+			PutJob: &orrerypb.PutJobRequest{Job: put("brief", "say "+strings.Repeat("x", 2*execution.MaxOutputTail))},
 		},
 	}), "")
 
-	refused := func(what string, want orrery.Code, r *orrerypb.Request) {
+	refused := func(what string, want check.Code, r *orrerypb.Request) {
 		t.Helper()
 		got := m.sendQuestion(write(what, r), "hang").GetAnswer()
 		if got.GetCode() != string(want) || got.GetText() == "" {
@@ -90,16 +92,16 @@ func TestQuestionsAreAnsweredAsTheGatewayDoes(t *testing.T) {
 	}
 	bad := put("bad", "x")
 	bad.Schedule = "never"
-	refused("a schedule that is none", orrery.Invalid, &orrerypb.Request{
+	refused("a schedule that is none", check.Invalid, &orrerypb.Request{
 		Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: bad}},
 	})
-	refused("another version", orrery.Conflict, &orrerypb.Request{
+	refused("another version", check.Conflict, &orrerypb.Request{
 		Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: hang, CheckVersion: 7}},
 	})
-	refused("no such job", orrery.NotFound, &orrerypb.Request{
+	refused("no such job", check.NotFound, &orrerypb.Request{
 		Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: "none"}},
 	})
-	refused("no such execution", orrery.NotFound, &orrerypb.Request{
+	refused("no such execution", check.NotFound, &orrerypb.Request{
 		Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: 99}},
 	})
 	child := put("child", "true")
@@ -107,7 +109,7 @@ func TestQuestionsAreAnsweredAsTheGatewayDoes(t *testing.T) {
 	m.sendQuestion(write("3", &orrerypb.Request{
 		Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: child}},
 	}), "")
-	refused("one that another needs", orrery.Conflict, &orrerypb.Request{
+	refused("one that another needs", check.Conflict, &orrerypb.Request{
 		Body: &orrerypb.Request_DeleteJob{DeleteJob: named("hang")},
 	})
 
@@ -143,7 +145,7 @@ func TestQuestionsAreAnsweredAsTheGatewayDoes(t *testing.T) {
 		return len(list(&orrerypb.ListExecutionsRequest{Job: "brief", Open: true})) == 0
 	})
 	ended := list(&orrerypb.ListExecutionsRequest{Job: "brief"})
-	if len(ended) != 1 || orrery.State(ended[0].GetState()) != orrery.StateClosed {
+	if len(ended) != 1 || execution.State(ended[0].GetState()) != execution.StateClosed {
 		t.Errorf("the executions of brief are %v", ended)
 	}
 	eventually(t, "only hang is open", func() bool { return len(open("", 0)) == 2 })
@@ -195,14 +197,14 @@ func TestQuestionsAreAnsweredAsTheGatewayDoes(t *testing.T) {
 	if result.GetAnswer().GetIndex() == 0 {
 		t.Errorf("a pause returns %v", result)
 	}
-	refused("while paused", orrery.Unavailable, &orrerypb.Request{
+	refused("while paused", check.Unavailable, &orrerypb.Request{
 		Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: hang}},
 	})
 	m.sendQuestion(write("10", &orrerypb.Request{
 		Body: &orrerypb.Request_Pause{Pause: &orrerypb.PauseRequest{Writes: true}},
 	}), "")
 	config := &orrerypb.SetClusterConfig{
-		Config: wire.FromConfig(orrery.ClusterConfig{LostAfter: 13 * time.Second}.WithDefaults()),
+		Config: wire.FromConfig(job.ClusterConfig{LostAfter: 13 * time.Second}.WithDefaults()),
 	}
 	m.sendQuestion(write("11", &orrerypb.Request{Body: &orrerypb.Request_Config{Config: config}}), "")
 	status, err := m.Ask(t.Context(), &orrerypb.Request{

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // neighbours is a cluster with the scopes shop and billing, and nothing in them.
@@ -140,7 +140,7 @@ func TestAnotherScopesFailureDoesNotStopABackfill(t *testing.T) {
 			w.shop,
 		).want(200, ""),
 	)[0].ID
-	w.Machine.Finish(w.running(id).GetAttempt().GetExecution(), orrery.Result{Succeeded: true})
+	w.Machine.Finish(w.running(id).GetAttempt().GetExecution(), execution.Result{Succeeded: true})
 	w.await("/v1/jobs/zebra-load/backfill", `"failed":1`)
 	w.a.ask("GET", "/v1/jobs/export/backfill", "", w.shop).want(200, `"cancelled":0`)
 }

@@ -9,9 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/receiver"
 )
 
@@ -60,7 +62,7 @@ var receiverRoutes = []operation{{
 // Notifier knows the receivers of notifications. It is [notify.Sender].
 type Notifier interface {
 	Receivers(ctx context.Context) ([]api.Receiver, error)
-	Test(ctx context.Context, name, to string, events orrery.News) (api.ReceiverTest, error)
+	Test(ctx context.Context, name, to string, events job.News) (api.ReceiverTest, error)
 }
 
 // toNotifier forwards a request to the leader, whose configuration and network count. done is false there.
@@ -70,7 +72,7 @@ func toNotifier(c *call) (done bool, err error) {
 	}
 	done, err = toLeader(c)
 	if !done && c.api.opts.Notifier == nil {
-		return true, orrery.Errorf(orrery.Unavailable, "%s sends no notifications", c.api.self)
+		return true, check.Errorf(check.Unavailable, "%s sends no notifications", c.api.self)
 	}
 	return done, err
 }
@@ -87,8 +89,8 @@ func listReceivers(c *call) error {
 
 // mayManage reports whether the caller may see and test the receivers of a scope, or with "", those of the cluster.
 func mayManage(c *call, scope string) bool {
-	scope = cmp.Or(scope, orrery.AllScopes)
-	return c.client().Sees(scope) && c.client().Caller().Rights.May(orrery.RoleAdmin, scope)
+	scope = cmp.Or(scope, access.AllScopes)
+	return c.client().Sees(scope) && c.client().Caller().Rights.May(access.RoleAdmin, scope)
 }
 
 // setReceiver never quotes the body in its errors.
@@ -102,7 +104,7 @@ func setReceiver(c *call) error {
 	decoder := json.NewDecoder(bytes.NewReader(body))
 	decoder.DisallowUnknownFields()
 	if decoder.Decode(&sent) != nil {
-		return orrery.Invalidf(`expected {"service": "…", "url": "…"}, and "key" if the service needs one`)
+		return check.Invalidf(`expected {"service": "…", "url": "…"}, and "key" if the service needs one`)
 	}
 	service, value, err := notify.SecretOf(sent)
 	if err := cmp.Or(receiver.CheckName(name), err); err != nil {
@@ -126,13 +128,13 @@ type testReceiverParams struct {
 const receiverTestTimeout = 20 * time.Second
 
 func testReceiver(c *call, q testReceiverParams) error {
-	events, err := orrery.ParseNews(strings.Split(cmp.Or(q.When, "failure,recovery"), ","))
+	events, err := job.ParseNews(strings.Split(cmp.Or(q.When, "failure,recovery"), ","))
 	if err != nil {
-		return orrery.Invalidf("when %v", err)
+		return check.Invalidf("when %v", err)
 	}
 	name := c.r.PathValue("name")
 	if !mayManage(c, notify.ScopeOfReceiver(name)) {
-		return orrery.Errorf(orrery.Forbidden, "only an admin of the whole cluster, or of the receiver's scope, may test it")
+		return check.Errorf(check.Forbidden, "only an admin of the whole cluster, or of the receiver's scope, may test it")
 	}
 	if done, err := toNotifier(c); done {
 		return err

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/receiver"
 )
 
@@ -24,7 +24,7 @@ func (fakeNotifier) Receivers(context.Context) ([]api.Receiver, error) {
 	}, nil
 }
 
-func (fakeNotifier) Test(_ context.Context, _, _ string, events orrery.News) (api.ReceiverTest, error) {
+func (fakeNotifier) Test(_ context.Context, _, _ string, events job.News) (api.ReceiverTest, error) {
 	return api.ReceiverTest{Messages: events.String(), Answer: "HTTP 500: " + planted}, nil
 }
 

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -20,7 +20,7 @@ func TestRecentExecutions(t *testing.T) {
 	w := newWorld(t)
 	for _, name := range []string{"good", "bad"} {
 		command := map[string]string{"good": "true", "bad": "false"}[name]
-		w.a.ask("POST", "/v1/jobs", job(name, command)).want(201, "")
+		w.a.ask("POST", "/v1/jobs", jobJSON(name, command)).want(201, "")
 		for range 3 {
 			w.a.ask("POST", "/v1/jobs/"+name+"/run?wait=30s", "").want(200, "")
 		}
@@ -73,7 +73,7 @@ func TestRecentExecutions(t *testing.T) {
 // The store can only filter by open, so the one running execution is behind many waiting ones.
 func TestRunningExecutionBehindManyWaiting(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "hang", `"overlap":"queue","queue_limit":1000`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "hang", `"overlap":"queue","queue_limit":1000`)).want(201, "")
 	for range 202 {
 		w.a.ask("POST", "/v1/jobs/a/run", "").want(200, "")
 	}
@@ -98,7 +98,7 @@ func (f far) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, 
 	response, err := f.member.Ask(ctx, r)
 	if len(response.GetExecutions()) > 2 {
 		response = &orrerypb.Response{Answer: &orrerypb.Answer{
-			Code: string(orrery.Invalid),
+			Code: string(check.Invalid),
 			Text: "the answer is longer than a message between members; ask for a page of it",
 		}}
 	}
@@ -107,7 +107,7 @@ func (f far) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, 
 
 func TestRecentExecutionsThatAreLong(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true")).want(201, "")
 	for range 7 {
 		w.a.ask("POST", "/v1/jobs/a/run?wait=30s", "").want(200, "")
 	}
@@ -138,7 +138,7 @@ func TestRecentExecutionsFromOlderServers_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "false")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "false")).want(201, "")
 	for range 3 {
 		w.a.ask("POST", "/v1/jobs/a/run?wait=30s", "").want(200, "")
 	}

@@ -7,9 +7,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 const hidden = "s3cret"
@@ -49,8 +49,8 @@ func TestReadShowsNoSecret(t *testing.T) {
 		t.Errorf("the job was shown %d times, and its reference to a secret of the cluster with it", asked)
 	}
 	for _, r := range []reply{
-		w.a.ask("POST", "/v1/jobs/a", "", with("run")).want(200, orrery.Redacted),
-		w.b.ask("POST", "/v1/jobs/a/run?wait=10s", "", with("run")).want(200, orrery.Redacted),
+		w.a.ask("POST", "/v1/jobs/a", "", with("run")).want(200, option.Redacted),
+		w.b.ask("POST", "/v1/jobs/a/run?wait=10s", "", with("run")).want(200, option.Redacted),
 	} {
 		if strings.Contains(r.body, hidden) {
 			t.Errorf("a caller with the role run gets %s", r.body)
@@ -121,7 +121,7 @@ func TestReadersSeeOnlyHarmlessArguments(t *testing.T) {
 		return `{"name":"a","schedule":"@manually","env":{"PASSWORD":"` + password + `"},` +
 			`"command":"mytool --all ` + password + `"}`
 	}
-	const shown = "mytool --all " + orrery.Redacted
+	const shown = "mytool --all " + option.Redacted
 	w.a.ask("POST", "/v1/jobs", job("swordfish"), with("write")).want(201, "")
 	for _, path := range []string{
 		"/v1/jobs", "/v1/jobs/a", "/v1/jobs?fields=name,command", "/v1/jobs/a/versions", "/v1/jobs/a/definition",
@@ -135,7 +135,7 @@ func TestReadersSeeOnlyHarmlessArguments(t *testing.T) {
 	w.a.ask("GET", "/v1/jobs/a/definition", "", with("read")).want(200, "# Your token may not write jobs")
 	w.a.ask("GET", "/v1/jobs?fields=name&search=sword", "", with("read")).want(200, "[]")
 	w.a.ask("GET", "/v1/jobs?fields=name&search=mytool", "", with("read")).want(200, `"a"`)
-	w.a.ask("POST", "/v1/jobs", job(orrery.Redacted), with("write")).want(400, "instead of a secret")
+	w.a.ask("POST", "/v1/jobs", job(option.Redacted), with("write")).want(400, "instead of a secret")
 	r := w.a.ask("POST", "/v1/jobs:plan", job("other"), with("read")).want(200, `"action":"update"`)
 	if strings.Contains(r.body, "swordfish") {
 		t.Errorf("a plan shows %s", r.body)

@@ -7,11 +7,11 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/plan"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse/worker"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 var rehearsalRoutes = []operation{{
@@ -60,7 +60,7 @@ type rehearsalParams struct {
 
 func rehearseDay(c *call, q rehearsalParams) error {
 	if c.api.opts.Rehearse == nil {
-		return orrery.Errorf(orrery.Unavailable, "%s cannot rehearse: ask another member", c.api.self)
+		return check.Errorf(check.Unavailable, "%s cannot rehearse: ask another member", c.api.self)
 	}
 	give := c.api.rehearsals.admitted.take(c.who)
 	if give == nil {

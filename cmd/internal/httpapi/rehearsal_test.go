@@ -105,7 +105,7 @@ func TestRehearsalInput(t *testing.T) {
 		return all
 	}
 	for _, name := range []string{"b", "a"} {
-		w.a.ask("POST", "/v1/jobs", job(name, "true", `"schedule":"@daily"`)).want(201, "")
+		w.a.ask("POST", "/v1/jobs", jobJSON(name, "true", `"schedule":"@daily"`)).want(201, "")
 	}
 	w.a.ask(
 		"POST", "/v1/rehearsal?from=2100-03-09T01:00:30Z&to=2100-03-09T04:00:00Z&takes=90s&timezone=Europe/Berlin", "",
@@ -119,7 +119,7 @@ func TestRehearsalInput(t *testing.T) {
 	w.a.ask(
 		"POST",
 		"/v1/rehearsal?prune",
-		"["+job("b", "true", `"schedule":"@hourly"`)+","+job("c", "true", `"schedule":"@weekly"`)+"]",
+		"["+jobJSON("b", "true", `"schedule":"@hourly"`)+","+jobJSON("c", "true", `"schedule":"@weekly"`)+"]",
 	).want(200, "")
 	if got := jobs(order.Day); got != "b @hourly 1m0s, c @weekly 1m0s, " ||
 		jobs(*order.Before) != "b @daily 1m0s, a @daily 1m0s, " ||
@@ -219,7 +219,7 @@ func TestHowFarJobsMayBeMoved(t *testing.T) {
 			return &api.Rehearsal{}, nil
 		}
 	})
-	w.a.ask("POST", "/v1/jobs", job("dump-1", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("dump-1", "true")).want(201, "")
 	for query, says := range map[string]string{
 		"suggest":                   "no job may be moved",
 		"suggest&move=x*%3D1h":      "no job may be moved",
@@ -229,8 +229,8 @@ func TestHowFarJobsMayBeMoved(t *testing.T) {
 	} {
 		w.a.ask("POST", "/v1/rehearsal?"+query, "").want(400, says)
 	}
-	w.a.ask("POST", "/v1/jobs", job("dump-2", "true", `"metadata":{"orrery/move":"10m"}`)).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("other", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("dump-2", "true", `"metadata":{"orrery/move":"10m"}`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("other", "true")).want(201, "")
 	w.a.ask("POST", "/v1/rehearsal?suggest&move=dump-*%3D2h", "")
 	jobs := order.Day.Jobs
 	if !order.Suggest || jobs[0].Later != 2*time.Hour || jobs[1].Later != 10*time.Minute || jobs[2].Later != 0 {

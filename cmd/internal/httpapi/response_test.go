@@ -12,9 +12,9 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // raw sends a request without transparent decompression.
@@ -45,7 +45,7 @@ func (m *member) raw(method, path string, headers ...string) (*http.Response, []
 func TestLongResponsesAreCompressed(t *testing.T) {
 	w := newWorld(t)
 	for n := range 10 {
-		w.a.ask("POST", "/v1/jobs", job(fmt.Sprint("j", n), "say "+strings.Repeat("a line\n", 500))).want(201, "")
+		w.a.ask("POST", "/v1/jobs", jobJSON(fmt.Sprint("j", n), "say "+strings.Repeat("a line\n", 500))).want(201, "")
 	}
 	id := w.a.ask("POST", "/v1/jobs/j0?wait=30s", "").want(200, "").header.Get("X-Orrery-Execution")
 	for path, packs := range map[string]bool{
@@ -82,7 +82,7 @@ func TestLongResponsesAreCompressed(t *testing.T) {
 
 func TestUncompressedResponses(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "say "+strings.Repeat("a line\n", 500))).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "say "+strings.Repeat("a line\n", 500))).want(201, "")
 	id := w.a.ask("POST", "/v1/jobs/a?wait=30s", "").want(200, "").header.Get("X-Orrery-Execution")
 	output := "/v1/jobs/a/executions/" + id + "/output"
 	for _, takes := range []string{"gzip;q=0", "gzip; q=0.0", "br"} {
@@ -131,7 +131,7 @@ func TestTruncatedResponseIsAborted(t *testing.T) {
 // Uploaded files come in whatever encoding the editor used.
 func TestBodyEncodings(t *testing.T) {
 	w := newWorld(t)
-	sent := strings.ReplaceAll(job("backup", "true", `"owner":"Müller"`), ",", ",\r\n")
+	sent := strings.ReplaceAll(jobJSON("backup", "true", `"owner":"Müller"`), ",", ",\r\n")
 	var wide strings.Builder
 	for _, unit := range utf16.Encode([]rune("\ufeff" + sent)) {
 		wide.Write([]byte{byte(unit), byte(unit >> 8)})
@@ -150,13 +150,13 @@ func TestBinaryOutput(t *testing.T) {
 	w := newWorld(t)
 	written := []byte("\x1b[1mM\xfcnchen\x00\r\n\xf0\x9f") // Latin-1, and half a character
 	for _, name := range []string{"spooled", "short"} {
-		w.a.ask("POST", "/v1/jobs", job(name, "hang")).want(201, "")
+		w.a.ask("POST", "/v1/jobs", jobJSON(name, "hang")).want(201, "")
 		id := w.a.run(name)
 		run := w.running(id)
 		if name == "spooled" {
 			w.Say(run, string(written))
 		}
-		w.Machine.Finish(run.GetAttempt().GetExecution(), orrery.Result{Succeeded: true, Output: written})
+		w.Machine.Finish(run.GetAttempt().GetExecution(), execution.Result{Succeeded: true, Output: written})
 		for _, m := range []*member{w.a, w.b} {
 			path := "/v1/jobs/" + name + "/executions/" + id + "/output"
 			events, followed := m.listen(path+"?follow"), []byte(nil)

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/plan"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 var restoreRoutes = []operation{{
@@ -52,7 +52,7 @@ func restoreJobs(c *call) error {
 	case report.started:
 		report.Failed("all others", err)
 	default:
-		return orrery.Invalidf("Unable to parse payload: %v", err)
+		return check.Invalidf("Unable to parse payload: %v", err)
 	}
 	return report.end()
 }
@@ -116,8 +116,8 @@ func readFile(c *call) ([]byte, error) {
 		return nil, err
 	}
 	if err != nil {
-		return nil, orrery.Errorf(
-			orrery.NotFound,
+		return nil, check.Errorf(
+			check.NotFound,
 			"no file: expected multipart/form-data with a field file, which holds a JSON array of jobs (%v)",
 			err,
 		)
@@ -128,7 +128,7 @@ func readFile(c *call) ([]byte, error) {
 	}
 	c.extendDeadline(listTimeout)
 	if data, err = text.Decode(data); err != nil {
-		return nil, orrery.Invalidf("Unable to parse payload: %v", err)
+		return nil, check.Invalidf("Unable to parse payload: %v", err)
 	}
 	return data, nil
 }

@@ -16,10 +16,10 @@ import (
 	"time"
 	"unicode/utf16"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -48,7 +48,7 @@ func TestRestore(t *testing.T) {
 		w.a,
 		"file",
 		`[{"name":"child","parent_job":"parent","executor":"shell","executor_config":{"command":"true"}},`+
-			job("parent", "true")+`,`+job("a b", "true")+`]`,
+			jobJSON("parent", "true")+`,`+jobJSON("a b", "true")+`]`,
 	))
 	if len(result) != 3 || !strings.HasPrefix(result[0], "fail create a b: job name") ||
 		result[1] != "success create parent" || result[2] != "success create child" {
@@ -60,8 +60,8 @@ func TestRestore(t *testing.T) {
 	}
 	restore(w.a, "other", "[]").want(404, "no file")
 	restore(w.a, "file", "{").want(400, "Unable to parse payload: line 1, column 2: ")
-	restore(w.a, "file", "["+job("x", "true")+",\n{]").want(400, "Unable to parse payload: line 2")
-	restore(w.a, "file", job("x", "true")).want(400, "found a JSON object: expected a list")
+	restore(w.a, "file", "["+jobJSON("x", "true")+",\n{]").want(400, "Unable to parse payload: line 2")
+	restore(w.a, "file", jobJSON("x", "true")).want(400, "found a JSON object: expected a list")
 	w.a.ask("GET", "/v1/jobs/x", "").want(404, "")
 	w.a.ask("POST", "/v1/restore", "[]").want(404, "no file")
 }
@@ -70,10 +70,10 @@ func TestRestore(t *testing.T) {
 func TestARestoreOfEqualJobsChangesNothing(t *testing.T) {
 	w := newWorld(t)
 	version := func(name string) string { return w.a.ask("GET", "/v1/jobs/"+name, "").want(200, "").header.Get("ETag") }
-	lines(restore(w.a, "file", "["+job("same", "true")+","+job("other", "true")+"]"))
+	lines(restore(w.a, "file", "["+jobJSON("same", "true")+","+jobJSON("other", "true")+"]"))
 	same, other := version("same"), version("other")
 	result := lines(restore(
-		w.a, "file", "["+job("same", "true")+","+job("other", "false")+","+job("fresh", "true")+"]",
+		w.a, "file", "["+jobJSON("same", "true")+","+jobJSON("other", "false")+","+jobJSON("fresh", "true")+"]",
 	))
 	if !slices.Equal(result, []string{"success create same", "success create other", "success create fresh"}) {
 		t.Errorf("got %q", result)
@@ -90,14 +90,14 @@ func TestARestoreOfEqualJobsChangesNothing(t *testing.T) {
 func TestRestoreSkipsInvalidJobs(t *testing.T) {
 	w := newWorld(t)
 	file := "[" + strings.Join([]string{
-		job("fine", "true", `"processors":{"log":{"forward":"true"}}`),
+		jobJSON("fine", "true", `"processors":{"log":{"forward":"true"}}`),
 		`{"name":"typed","retries":"many"}`,
 		`{"retries":"none"}`,
-		job("orphan", "true", `"parent_job":"nobody"`),
+		jobJSON("orphan", "true", `"parent_job":"nobody"`),
 		`{"name":"own","schedule":"@daily","executor":"our-own","executor_config":{"x":"y"}}`,
 		`{"name":"later","schedule":"@daily","executor":"kafka","executor_config":{"brokerAddress":"a:1","topic":"t","message":"m"}}`,
-		job("twice", "first"), job("twice", "second"),
-		job("said-nothing", "true", `"concurrency":""`),
+		jobJSON("twice", "first"), jobJSON("twice", "second"),
+		jobJSON("said-nothing", "true", `"concurrency":""`),
 	}, ",") + "]"
 	result := lines(restore(w.a, "file", file))
 	for _, want := range []string{
@@ -129,7 +129,9 @@ func TestRestoreOfALargeFile_long(t *testing.T) {
 	w := newWorld(t)
 	var all []string
 	for i := range 3000 {
-		all = append(all, job(fmt.Sprintf("job-%04d", i), "true", `"metadata":{"why":"`+strings.Repeat("x", 600)+`"}`))
+		all = append(
+			all, jobJSON(fmt.Sprintf("job-%04d", i), "true", `"metadata":{"why":"`+strings.Repeat("x", 600)+`"}`),
+		)
 	}
 	var file []byte
 	for _, unit := range utf16.Encode([]rune("\ufeff[" + strings.Join(all, ",\r\n") + "]")) {
@@ -192,7 +194,7 @@ func (s rejectingBackend) Ask(ctx context.Context, r *orrerypb.Request) (*orrery
 		return s.member.Ask(ctx, r)
 	}
 	s.asked.Add(1)
-	return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.Unavailable), Text: "nobody leads"}}, nil
+	return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(check.Unavailable), Text: "nobody leads"}}, nil
 }
 
 // Without a leader, a restore gives up and reports each job as failed.
@@ -204,7 +206,7 @@ func TestARestoreWithoutALeaderGivesUp(t *testing.T) {
 	s.outer = server
 	var all []string
 	for i := range jobs {
-		all = append(all, job(fmt.Sprint("job-", i), "true"))
+		all = append(all, jobJSON(fmt.Sprint("job-", i), "true"))
 	}
 	result := lines(restore(s.member, "file", "["+strings.Join(all, ",")+"]"))
 	if len(result) != jobs || !strings.Contains(result[jobs-1], "nobody leads") || s.asked.Load() >= jobs {

@@ -6,8 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -72,7 +73,7 @@ func (a *Authenticator) keepsRights(ctx context.Context, who caller) bool {
 	}
 	grants, err := a.gateway.AsMember(ctx).GrantsOf(who.Caller)
 	if err != nil {
-		return orrery.CodeOf(err) != orrery.Forbidden
+		return check.CodeOf(err) != check.Forbidden
 	}
 	now := wire.ToRights(grants)
 	for scope, role := range who.Rights {
@@ -110,7 +111,7 @@ func (c *call) stillAuthorized() bool {
 		return ok && t.Proxy
 	}
 	t, ok := auth.Match(*c.api.Auth.tokens.Load(), c.who.token)
-	return c.who.Way != store.WayConfiguration || (ok && t.Role >= c.who.Rights[orrery.AllScopes])
+	return c.who.Way != store.WayConfiguration || (ok && t.Role >= c.who.Rights[access.AllScopes])
 }
 
 // checkRevoked returns err, or status 401 if the call was cancelled because of its token.

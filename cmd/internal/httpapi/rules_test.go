@@ -11,9 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -30,7 +31,7 @@ const (
 // been raised to the others.
 func upgradedThrough(t *testing.T, versions ...uint32) *world {
 	w := newWorldOf(t, versions[0])
-	for _, j := range []string{payroll, dispatch, locked, job("plain", "true")} {
+	for _, j := range []string{payroll, dispatch, locked, jobJSON("plain", "true")} {
 		w.a.ask("POST", "/v1/jobs", j).want(201, "")
 	}
 	w.a.ask("PUT", "/v1/pauses/freeze", freeze).want(200, "")
@@ -117,9 +118,9 @@ func TestAJobKeepsItsRulesThroughOtherEdits(t *testing.T) {
 func TestEveryWayToWriteKeepsTheRules(t *testing.T) {
 	definitions := map[string]string{
 		"report":  `{"name":"report","needs":[{"job":"plain"}],"params":{"log":{"from":"plain.output"}},"command":"true"}`,
-		"limited": job("limited", "true", `"max_parallel":5`),
-		"rolled":  job("rolled", "true", `"each":8,"parallel":2`),
-		"shards":  job("shards", "true", `"each":8`),
+		"limited": jobJSON("limited", "true", `"max_parallel":5`),
+		"rolled":  jobJSON("rolled", "true", `"each":8,"parallel":2`),
+		"shards":  jobJSON("shards", "true", `"each":8`),
 	}
 	w := upgradedThrough(t, 7)
 	for _, j := range definitions {
@@ -135,10 +136,10 @@ func TestEveryWayToWriteKeepsTheRules(t *testing.T) {
 			}
 		}
 	}
-	if got := w.planOf(job("rolled", "true", `"each":8`)); slices.Contains(got.Fields, "rules") {
+	if got := w.planOf(jobJSON("rolled", "true", `"each":8`)); slices.Contains(got.Fields, "rules") {
 		t.Errorf("the same items without parallel: %+v", got)
 	}
-	got := w.planOf(job("limited", "true", `"max_parallel":6,"each":3`)).Cautions
+	got := w.planOf(jobJSON("limited", "true", `"max_parallel":6,"each":3`)).Cautions
 	if len(got) != 1 || !strings.HasPrefix(got[0], "each: is read by the job's rules 7") {
 		t.Errorf("a new key beside an old one: cautions %q", got)
 	}
@@ -193,8 +194,8 @@ func TestAnOldClientWritesTheRulesOfItsRelease(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", payroll, oldClient).want(201, `"rules":7`)
 	w.a.ask("POST", "/v1/jobs", strings.Replace(payroll, "W#5", "W#6", 1), oldClient).want(201, `"rules":7`)
-	w.a.ask("POST", "/v1/jobs", job("new", "true", `"each":8`)).want(201, "")
-	list := "[" + job("new", "false", `"max_parallel":2`) + "," + job("old", "true", `"each":8`) + "]"
+	w.a.ask("POST", "/v1/jobs", jobJSON("new", "true", `"each":8`)).want(201, "")
+	list := "[" + jobJSON("new", "false", `"max_parallel":2`) + "," + jobJSON("old", "true", `"each":8`) + "]"
 	w.a.ask("POST", "/v1/jobs:apply", list, oldClient).want(200, "")
 	if edited, created := w.rulesOf("new"), w.rulesOf("old"); edited != 0 || created != 7 {
 		t.Errorf("the job that it has edited has rules %d, and its own has %d", edited, created)
@@ -210,7 +211,7 @@ func TestAnOldClientRemovesNoKeyThatItDoesNotKnow(t *testing.T) {
 	)
 	holding := strings.Replace(freeze, "{", `{"holds":"due",`, 1)
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs:apply?strict", "["+job("parent", "true")+","+whole+","+holding+"]").want(200, "")
+	w.a.ask("POST", "/v1/jobs:apply?strict", "["+jobJSON("parent", "true")+","+whole+","+holding+"]").want(200, "")
 	for before, after := range map[string]string{whole: exported, holding: freeze} {
 		if got := w.planOf(after, oldClient); got.Action != api.ActionNone {
 			t.Errorf("its own export: %+v", got)
@@ -273,7 +274,7 @@ func TestAJobKeepsTheKeysThatAnOlderMemberDrops(t *testing.T) {
 	edit.Rules = 0
 	edit.ResourceQueue = 0
 	edit.Params = api.Params{"repo": {Default: edit.Params["repo"].Default}}
-	read, _ := edit.ToDomain(orrery.ClusterConfig{})
+	read, _ := edit.ToDomain(job.ClusterConfig{})
 	put := &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: wire.FromJob(read)}}
 	response, err := w.a.Ask(t.Context(), &orrerypb.Request{
 		Author: &orrerypb.Author{Who: "old", Member: "old", Admin: true},
@@ -307,7 +308,7 @@ func TestRulesCanBeNamed(t *testing.T) {
 		t.Errorf("the current rules: %+v", got)
 	}
 	w.a.ask("POST", "/v1/jobs?strict", under("9")).want(400, "expected 8 for the current rules")
-	w.a.ask("POST", "/v1/jobs", job("old", "echo $$", `"rules":5`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("old", "echo $$", `"rules":5`)).want(201, "")
 
 	during := newWorldOf(t, 7)
 	during.a.ask("POST", "/v1/jobs", under("7")).want(201, "")
@@ -349,7 +350,7 @@ type unreadableJobs struct {
 
 func (m unreadableJobs) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 	if m.fails(r) {
-		return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.Unavailable), Text: "cut off"}}, nil
+		return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(check.Unavailable), Text: "cut off"}}, nil
 	}
 	return m.member.Ask(ctx, r)
 }
@@ -370,7 +371,7 @@ func TestAJobThatCannotBeReadIsNotWrittenUnderOtherRules(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := upgradedThrough(t, 7, store.Version)
-			w.a.ask("POST", "/v1/jobs", job("payroll", "true")).want(201, "") // only a former version has the rules
+			w.a.ask("POST", "/v1/jobs", jobJSON("payroll", "true")).want(201, "") // only a former version has the rules
 			response := httptest.NewRecorder()
 			request := httptest.NewRequest("POST", "http://127.0.0.1"+c.path, strings.NewReader(c.body))
 			if c.body == form {
@@ -393,10 +394,10 @@ func TestOnlyAClientThatKnowsTheKeysOfVersion9RemovesThem(t *testing.T) {
 	for agent, keeps := range map[string]bool{
 		"orrery": true, "orrery/1.1.0": true, "orrery-go": true, "orrery/1.3.0": false, "orrery-go/1.3": false,
 	} {
-		edit := job("a", "false")
+		edit := jobJSON("a", "false")
 		for path, body := range map[string]string{"/v1/jobs": edit, "/v1/jobs:apply": "[" + edit + "]"} {
 			const keys = `"latest_only":true,"notify":{"alert_after_failures":3,"alert_after":"2h"}`
-			w.a.ask("POST", "/v1/jobs", job("a", "true", keys)).want(201, "")
+			w.a.ask("POST", "/v1/jobs", jobJSON("a", "true", keys)).want(201, "")
 			w.a.ask("POST", path, body, "User-Agent: "+agent)
 			stored := as[api.Job](w.a.ask("GET", "/v1/jobs/a", "").want(200, `"command":"false"`))
 			if stored.LatestOnly != keeps {

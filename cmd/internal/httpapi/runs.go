@@ -5,10 +5,12 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 )
 
@@ -125,7 +127,7 @@ func runJob(c *call, q runParams) error {
 	case c.delivery != nil:
 		return bookCall(c)
 	case q.At != "" || q.Key != "":
-		return orrery.Invalidf("at and key: this route runs the job now: expected POST /v1/jobs/%s/bookings",
+		return check.Invalidf("at and key: this route runs the job now: expected POST /v1/jobs/%s/bookings",
 			request.Job)
 	case c.r.ContentLength != 0:
 		request.Values = c.values
@@ -149,7 +151,7 @@ func runJob(c *call, q runParams) error {
 		if err != nil {
 			return err
 		}
-		if outcome != orrery.OutcomeNone {
+		if outcome != execution.OutcomeNone {
 			c.w.Header().Set(headerOutcome, outcome.String())
 		}
 	}
@@ -177,7 +179,7 @@ func retryExecution(c *call, q wishParams) error {
 	if err != nil {
 		return err
 	}
-	values, err := orrery.ParseValues(body)
+	values, err := job.ParseValues(body)
 	if err != nil && bytes.HasPrefix(bytes.TrimSpace(body), []byte("{")) {
 		return err
 	} else if err != nil {

@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -62,7 +62,7 @@ func TestWrongValuesAreRefusedAndNothingRuns(t *testing.T) {
 	id := w.b.ask("POST", "/v1/jobs/a/run", `{"customer":42}`).want(200, "").header.Get("X-Orrery-Execution")
 	wantList(t, "values", w.a.valuesOf(id), "customer=42 given", "format=pdf default", "pin=[redacted] default")
 
-	w.a.ask("POST", "/v1/jobs", job("plain", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("plain", "true")).want(201, "")
 	w.a.ask("POST", "/v1/jobs/plain/run", "\xff not JSON").want(200, "")
 	w.a.ask("POST", "/v1/jobs/plain/run?strict", `{"x":1}`).want(400, "has no params")
 }
@@ -102,7 +102,7 @@ func TestSecretValuesAreInNoAnswer(t *testing.T) {
 
 func TestAKeyMakesOneExecution(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("a", "true", `"timezone":"Asia/Tokyo"`, `"params":{"n":{}}`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true", `"timezone":"Asia/Tokyo"`, `"params":{"n":{}}`)).want(201, "")
 	book := func(query, n string) api.Booking {
 		return as[api.Booking](w.b.ask("POST", "/v1/jobs/a/bookings?"+query, `{"n":`+n+`}`).want(200, ""))
 	}
@@ -137,7 +137,7 @@ func TestAKeyMakesOneExecution(t *testing.T) {
 
 func TestRepairKeepsValuesAndReleasesChildren(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("import", "false", `"params":{"path":{}}`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("import", "false", `"params":{"path":{}}`)).want(201, "")
 	w.a.ask(
 		"POST", "/v1/jobs", scheduled("report", "", `"needs":[{"job":"import"}]`, `"params":{"rows":{},"path":{}}`),
 	).want(201, "")
@@ -170,7 +170,7 @@ func TestResourcesShowWhoHoldsAndWhoWaits(t *testing.T) {
 		"/v1/jobs:plan",
 		"- {name: a, schedule: '@manually', command: x, uses: {db2: 1, memory: 2GB}}\n- {resource: db1, capacity: 3}",
 	).want(200, "did you mean db1?")
-	w.a.ask("POST", "/v1/jobs:apply", `[`+job("a", "hang", `"uses":{"db1":2}`)+`,{"resource":"db1","capacity":3}]`).
+	w.a.ask("POST", "/v1/jobs:apply", `[`+jobJSON("a", "hang", `"uses":{"db1":2}`)+`,{"resource":"db1","capacity":3}]`).
 		want(200, `"kind":"resource"`)
 	w.a.ask("GET", "/v1/jobs/a/definition", "").want(200, "uses:\n  db1: 2\n")
 	holder, waiter := w.a.run("a"), w.a.run("a")
@@ -193,10 +193,12 @@ func callWorld(t *testing.T) *world {
 	w.a.ask(
 		"POST",
 		"/v1/jobs",
-		job("deploy", "true", `"triggers":[{"call":"secret://hook"}]`, `"params":{"commit":{"from":"head_commit.id"}}`),
+		jobJSON(
+			"deploy", "true", `"triggers":[{"call":"secret://hook"}]`, `"params":{"commit":{"from":"head_commit.id"}}`,
+		),
 		with("write"),
 	).want(201, "by webhook")
-	w.a.ask("POST", "/v1/jobs", job("other", "true"), with("write")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("other", "true"), with("write")).want(201, "")
 	return w
 }
 
@@ -306,7 +308,7 @@ func TestWrongKeysCountAsWrongTokens(t *testing.T) {
 
 func TestStatusNamesTriggersThatDoNotWork(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("import", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("import", "true")).want(201, "")
 	for _, member := range []string{"b", "gone"} {
 		w.Report(actors.MemberReported{
 			Member:        member,
@@ -325,7 +327,7 @@ func TestARunSaysThatItsMembersArePaused(t *testing.T) {
 	w := newWorld(t)
 	w.a.tags = map[string]string{"role": "db"}
 	w.a.ask("PUT", "/v1/pauses/patch", "members: {role: db}").want(200, "")
-	w.a.ask("POST", "/v1/jobs", job("a", "true", `"tags":{"role":"db"}`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true", `"tags":{"role":"db"}`)).want(201, "")
 	w.a.ask("GET", "/v1/executions/"+w.a.run("a"), "").want(200, "every matching member is paused (patch)")
 }
 
@@ -333,13 +335,13 @@ func TestATestRunGetsValues(t *testing.T) {
 	w := newWorld(t, func(o *httpapi.Options) {
 		o.TestRun = func(
 			_ context.Context, run *orrerypb.RunAttempt, _ func(spool.Record) error,
-		) (orrery.Result, error) {
-			return orrery.Result{
+		) (execution.Result, error) {
+			return execution.Result{
 				Succeeded: fmt.Sprint(run.GetParams().GetPlain()) == "map[a:1 b:2]" && run.GetDate() != 0,
 			}, nil
 		}
 	})
-	draft := job("a", "true", `"params":{"a":{},"b":{"default":2}}`)
+	draft := jobJSON("a", "true", `"params":{"a":{},"b":{"default":2}}`)
 	w.a.ask("POST", "/v1/jobs:test", draft).want(400, "parameter a: missing")
 	w.a.ask("POST", "/v1/jobs:test?params[a]=1&params[c]=1", draft).want(400, "no such parameter")
 	w.a.ask("POST", "/v1/jobs:test?params[a]=1", draft).want(200, `"state":"succeeded"`)

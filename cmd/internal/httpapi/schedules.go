@@ -4,10 +4,11 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/agenda"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 var scheduleRoutes = []operation{{
@@ -78,11 +79,11 @@ type scheduleParams struct {
 }
 
 func (q scheduleParams) draft(c *gateway.Client) (agenda.Draft, error) {
-	job := orrery.Job{
+	job := job.Job{
 		Name:     q.Name,
 		Schedule: q.Schedule,
 		Timezone: q.Timezone,
-		Days:     orrery.Days{Only: nonEmpty(q.Only), Except: nonEmpty(q.Except)},
+		Days:     schedule.Days{Only: nonEmpty(q.Only), Except: nonEmpty(q.Except)},
 	}
 	// Checked against the enums.
 	_, _ = job.Days.Instead.UnmarshalText([]byte(q.Instead)), job.ForDate.UnmarshalText([]byte(q.ForDate))

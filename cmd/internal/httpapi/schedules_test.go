@@ -15,7 +15,7 @@ import (
 
 const problems = "Accept: application/problem+json"
 
-func check(w *world, schedule string, more ...string) reply {
+func checkSchedule(w *world, schedule string, more ...string) reply {
 	v := url.Values{"schedule": {schedule}}
 	for i := 0; i < len(more); i += 2 {
 		v.Set(more[i], more[i+1])
@@ -26,26 +26,26 @@ func check(w *world, schedule string, more ...string) reply {
 func TestAScheduleIsChecked(t *testing.T) {
 	w := newWorld(t)
 	got := as[api.ScheduleCheck](
-		check(w, "30 2 * * 1-5", "timezone", "Europe/Berlin", "count", "300").
+		checkSchedule(w, "30 2 * * 1-5", "timezone", "Europe/Berlin", "count", "300").
 			want(200, "at 02:30 on weekdays, Europe/Berlin"),
 	)
 	if len(got.Next) != 300 || got.Timezone != "Europe/Berlin" || len(got.Warnings) > 0 {
 		t.Errorf("%d due times in %s, warnings %q", len(got.Next), got.Timezone, got.Warnings)
 	}
-	if got := as[api.ScheduleCheck](check(
+	if got := as[api.ScheduleCheck](checkSchedule(
 		w, "30 2 * * SUN", "timezone", "Europe/Berlin", "count", "60",
 	)); !slices.ContainsFunc(got.Next, func(o api.Occurrence) bool { return o.Touched == "shifted" }) {
 		t.Errorf("no due time in a year is marked as shifted: %v", got.Next)
 	}
-	check(w, "0 0 1 1 *").want(200, "UTC") // the cluster's zone
-	check(w, "*/7 * * * *").want(200, "restarts each hour")
-	check(w, "@at 2001-01-01T00:00:00Z").want(200, `"next":[]`)
-	check(w, "").want(400, "schedule: missing")
-	check(w, "@daily", "timezone", "Berlin").want(400, "Berlin")
-	check(w, "@daily", "count", "x").want(400, "count")
-	check(w, "0 ? * * *").want(400, "") // jobs from older releases may have it
-	check(w, "0 9 * * MON,FUN").want(400, `"at":12`)
-	if r := check(w, "0 9 * *").want(400, "4 fields"); strings.Contains(r.body, `"at"`) {
+	checkSchedule(w, "0 0 1 1 *").want(200, "UTC") // the cluster's zone
+	checkSchedule(w, "*/7 * * * *").want(200, "restarts each hour")
+	checkSchedule(w, "@at 2001-01-01T00:00:00Z").want(200, `"next":[]`)
+	checkSchedule(w, "").want(400, "schedule: missing")
+	checkSchedule(w, "@daily", "timezone", "Berlin").want(400, "Berlin")
+	checkSchedule(w, "@daily", "count", "x").want(400, "count")
+	checkSchedule(w, "0 ? * * *").want(400, "") // jobs from older releases may have it
+	checkSchedule(w, "0 9 * * MON,FUN").want(400, `"at":12`)
+	if r := checkSchedule(w, "0 9 * *").want(400, "4 fields"); strings.Contains(r.body, `"at"`) {
 		t.Errorf("a missing field has a position: %s", r.body)
 	}
 }
@@ -54,9 +54,9 @@ func TestAScheduleIsChecked(t *testing.T) {
 func TestACheckedScheduleIsThatOfItsJob(t *testing.T) {
 	w := newWorld(t)
 	for _, schedule := range []string{"~ ~ 1 1 *", "@every 7h"} {
-		w.a.ask("POST", "/v1/jobs", strings.Replace(job("mine", "true"), "@manually", schedule, 1)).want(201, "")
+		w.a.ask("POST", "/v1/jobs", strings.Replace(jobJSON("mine", "true"), "@manually", schedule, 1)).want(201, "")
 		want := as[[]api.Occurrence](w.a.ask("GET", "/v1/jobs/mine/next?count=3", ""))
-		got := as[api.ScheduleCheck](check(w, schedule, "name", "mine", "count", "3")).Next
+		got := as[api.ScheduleCheck](checkSchedule(w, schedule, "name", "mine", "count", "3")).Next
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: %v; want %v", schedule, got, want)
 		}
@@ -66,7 +66,7 @@ func TestACheckedScheduleIsThatOfItsJob(t *testing.T) {
 func TestDefinitionOmitsDefaults(t *testing.T) {
 	w := newWorld(t, withTokens)
 	as := func(scope string) string { return "Authorization: Bearer " + secret + scope }
-	w.a.ask("POST", "/v1/jobs", job("backup", "env PASSWORD=x1y2z3 true", `"retries":3`), as("write")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("backup", "env PASSWORD=x1y2z3 true", `"retries":3`), as("write")).want(201, "")
 	got := w.a.ask("GET", "/v1/jobs/backup/definition", "", as("write")).want(200, "PASSWORD=x1y2z3")
 	const want = "name: backup\nschedule: \"@manually\"\nretries: 3\nexecutor: shell\nexecutor_config:\n  command: env PASSWORD=x1y2z3 true\n"
 	kind := got.header.Get("Content-Type")
@@ -160,7 +160,7 @@ func TestJobsThatDoNotFitInALogEntryAreMoved(t *testing.T) {
 	for i := range 12 {
 		asked.Jobs = append(asked.Jobs, fmt.Sprint("long-", i))
 		w.a.ask("POST", "/v1/jobs", strings.Replace(
-			job(asked.Jobs[i], strings.Repeat("x", 20<<10), distant), "@manually", "0 2 * * *", 1,
+			jobJSON(asked.Jobs[i], strings.Repeat("x", 20<<10), distant), "@manually", "0 2 * * *", 1,
 		)).want(201, "")
 	}
 	body, _ := json.Marshal(asked)

@@ -86,13 +86,13 @@ func TestAJobGetsItsScope(t *testing.T) {
 	ci := bearer(w.token("ci", "shop", "write").Token)
 	both := bearer(w.login("carl", time.Hour, "shop-devs", "zebra-admins"))
 	// Dkron's clients would see a difference in the metadata.
-	w.b.ask("POST", "/v1/jobs", job("new", "true"), ci).want(201, `"scope":"shop"`).want(201, `"metadata":null`)
-	w.a.ask("POST", "/v1/jobs", job("new", "changed"), boss).want(201, `"scope":"shop"`)
-	w.a.ask("POST", "/v1/jobs:apply", "["+job("new", "changed")+"]", ci).want(200, `"action":"none"`)
-	w.a.ask("POST", "/v1/jobs", job("other", "true"), both).want(400, "scope: missing: expected billing or shop")
-	w.a.ask("POST", "/v1/jobs:apply?scope=billing", "["+job("other", "true")+"]", both).want(200, "")
-	w.a.ask("POST", "/v1/jobs", job("other", "true"), ci).want(409, "the name is taken")
-	w.a.ask("POST", "/v1/jobs", job("odd", "true", `"scope":"shop","metadata":{"orrery/scope":"billing"}`), both).
+	w.b.ask("POST", "/v1/jobs", jobJSON("new", "true"), ci).want(201, `"scope":"shop"`).want(201, `"metadata":null`)
+	w.a.ask("POST", "/v1/jobs", jobJSON("new", "changed"), boss).want(201, `"scope":"shop"`)
+	w.a.ask("POST", "/v1/jobs:apply", "["+jobJSON("new", "changed")+"]", ci).want(200, `"action":"none"`)
+	w.a.ask("POST", "/v1/jobs", jobJSON("other", "true"), both).want(400, "scope: missing: expected billing or shop")
+	w.a.ask("POST", "/v1/jobs:apply?scope=billing", "["+jobJSON("other", "true")+"]", both).want(200, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("other", "true"), ci).want(409, "the name is taken")
+	w.a.ask("POST", "/v1/jobs", jobJSON("odd", "true", `"scope":"shop","metadata":{"orrery/scope":"billing"}`), both).
 		want(400, "disagree")
 
 	w.a.ask("PUT", "/v1/pauses/night", "{}", ci).want(200, "all jobs in the scope shop")
@@ -107,9 +107,9 @@ func TestAJobThatMovesLeavesItsPastBehind(t *testing.T) {
 	both := bearer(w.login("carl", time.Hour, "shop-devs", "zebra-admins"))
 	w.apply(`{name: mover, scope: billing, schedule: "@daily", command: fail zebra}`)
 	earlier := w.run("mover", "?wait=1m")
-	w.a.ask("POST", "/v1/jobs", job("shop-fails", "true", `"scope":"billing"`), ofShop).
+	w.a.ask("POST", "/v1/jobs", jobJSON("shop-fails", "true", `"scope":"billing"`), ofShop).
 		want(403, `write in scope "billing"`)
-	w.a.ask("POST", "/v1/jobs", job("mover", "true", `"scope":"shop"`), both).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("mover", "true", `"scope":"shop"`), both).want(201, "")
 	for _, path := range []string{
 		"/v1/jobs/mover/executions",
 		"/v1/jobs/mover/versions",
@@ -133,7 +133,7 @@ func TestAChainAcrossScopes(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs/shop-job/disable", "", ofShop).want(200, `["a job of scope billing"]`)
 	w.a.ask("DELETE", "/v1/jobs/shop-job", "", ofShop, "Accept: application/problem+json").
 		want(409, "has dependents: a job of scope billing")
-	w.a.ask("POST", "/v1/jobs", job("spy", "true", `"parent_job":"shop-job"`), ofBilling).
+	w.a.ask("POST", "/v1/jobs", jobJSON("spy", "true", `"parent_job":"shop-job"`), ofBilling).
 		want(404, "parent job not found")
 	w.a.ask("GET", "/v1/jobs/zebra-child/why", "", ofBilling).want(200, "")
 }
@@ -148,16 +148,24 @@ func TestAScopeConfinesItsJobs(t *testing.T) {
 		`"executor_config":{"command":"id","env":"K=secret://shop-key"}`: `secret "shop-key" is not for this job`,
 		`"days":{"only":"shop-days"}`:                                    `no such calendar`,
 	} {
-		body := job("wide", "true", `"scope":"lab"`, definition)
+		body := jobJSON("wide", "true", `"scope":"lab"`, definition)
 		if strings.Contains(definition, "executor_config") {
 			body = `{"name":"wide","scope":"lab","schedule":"@daily","executor":"shell",` + definition + "}"
 		}
 		w.a.ask("POST", "/v1/jobs", body, admin).want(400, want)
 		w.a.ask("POST", "/v1/jobs", body, boss).want(400, "")
 	}
-	w.a.ask("POST", "/v1/jobs:plan", "["+job("wide", "true", `"tags":{"team":"shop"}`)+"]", admin).want(400, "team=lab")
-	w.a.ask("POST", "/v1/jobs:test", job("wide", "true", `"tags":{"team":"shop"}`), admin).want(400, "team=lab")
-	w.a.ask("POST", "/v1/jobs", job("narrow", "true", `"tags":{"team":"LAB:2"}`), admin).want(201, "")
+	w.a.ask(
+		"POST",
+		"/v1/jobs:plan",
+		"["+jobJSON("wide", "true", `"tags":{"team":"shop"}`)+"]",
+		admin,
+	).want(
+		400,
+		"team=lab",
+	)
+	w.a.ask("POST", "/v1/jobs:test", jobJSON("wide", "true", `"tags":{"team":"shop"}`), admin).want(400, "team=lab")
+	w.a.ask("POST", "/v1/jobs", jobJSON("narrow", "true", `"tags":{"team":"LAB:2"}`), admin).want(201, "")
 
 	w.a.ask("PUT", "/v1/scopes/lab", "{members: {team: lab}, run_as: [root], admin: [lab-admins]}", admin).
 		want(403, "admin in the whole cluster")
@@ -343,5 +351,5 @@ func TestOtherScopesAreLoadInARehearsal(t *testing.T) {
 	if strings.Contains(answer.body, planted) {
 		t.Error(answer.body)
 	}
-	w.a.ask("POST", path, "["+job("zebra-hog", "true")+"]", reader).want(409, "taken")
+	w.a.ask("POST", path, "["+jobJSON("zebra-hog", "true")+"]", reader).want(409, "taken")
 }

@@ -3,9 +3,10 @@ package httpapi
 import (
 	"encoding/json"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 var secretRoutes = []operation{{
@@ -55,7 +56,7 @@ func listSecrets(c *call) error {
 // setSecret never quotes the body in its errors.
 func setSecret(c *call) error {
 	name := c.r.PathValue("name")
-	if err := orrery.CheckSecretName(name); err != nil {
+	if err := option.CheckSecretName(name); err != nil {
 		return err
 	}
 	body, err := c.body()
@@ -64,10 +65,10 @@ func setSecret(c *call) error {
 	}
 	var v api.SecretValue
 	if json.Unmarshal(body, &v) != nil || v.Value == "" {
-		return orrery.Invalidf(`secret %q: expected {"value": "…"} with a non-empty string`, name)
+		return check.Invalidf(`secret %q: expected {"value": "…"} with a non-empty string`, name)
 	}
 	if len(v.Value) > actors.MaxSecret {
-		return orrery.Invalidf("secret %q: the value has %d bytes: expected at most %d",
+		return check.Invalidf("secret %q: the value has %d bytes: expected at most %d",
 			name, len(v.Value), actors.MaxSecret)
 	}
 	return c.reply("secret "+name+" is set", c.client().PutSecret(name, v))

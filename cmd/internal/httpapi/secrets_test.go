@@ -18,7 +18,7 @@ func withVault(o *httpapi.Options) { o.Vault = vault.New(bytes.Repeat([]byte{7},
 
 // referring is a job that hangs, with a secret in its environment.
 func referring(name, to string) string {
-	return strings.Replace(job(name, "hang"), `"command"`, `"env":"PASSWORD=secret://`+to+`","command"`, 1)
+	return strings.Replace(jobJSON(name, "hang"), `"command"`, `"env":"PASSWORD=secret://`+to+`","command"`, 1)
 }
 
 // Only the member that runs a job gets its secret, and only sealed.
@@ -74,7 +74,7 @@ func TestSecretScopes(t *testing.T) {
 	w.a.ask("PUT", "/v1/secrets/mine", `{"value":"x"}`, write).want(200, "") // regardless of other secrets
 	w.a.ask("POST", "/v1/jobs", referring("a", "root"), write).want(400, "admins")
 	w.a.ask("POST", "/v1/jobs", referring("a", "root"), admin).want(201, "")
-	list := "[" + job("b", "true") + "," + referring("c", "root") + "]"
+	list := "[" + jobJSON("b", "true") + "," + referring("c", "root") + "]"
 	for _, path := range []string{"/v1/jobs:plan", "/v1/jobs:apply"} {
 		w.a.ask("POST", path, list, write).want(400, `job "c": secret "root" is reserved for jobs written by admins`)
 		w.a.ask("POST", path, list, admin).want(200, "")

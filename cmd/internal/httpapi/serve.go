@@ -9,7 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // ServeHTTP handles requests from clients.
@@ -100,7 +101,7 @@ func (a *API) handle(op operation) http.Handler {
 		_ = parseParams(&c.params, c.query, r.Header) // flags and strings cannot be invalid
 		defer c.w.release()
 		err := a.admit(c)
-		if op.needs.role > orrery.RoleRead || orrery.CodeOf(err) == orrery.Forbidden {
+		if op.needs.role > access.RoleRead || check.CodeOf(err) == check.Forbidden {
 			defer func() { c.logAfter(time.Since(start)) }() // also if the connection is aborted
 		}
 		if err == nil {

@@ -6,9 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -72,10 +73,10 @@ func checkLogin(c *call) error {
 	}
 	token := strings.TrimSpace(sent.Token)
 	if token == "" {
-		return orrery.Invalidf("token: missing: expected an API token")
+		return check.Invalidf("token: missing: expected an API token")
 	}
 	if line, err := auth.ParseToken(token); err == nil {
-		return orrery.Invalidf("token: this is the configuration line of token %q: expected the token itself, also printed by orrery token create", line.Name)
+		return check.Invalidf("token: this is the configuration line of token %q: expected the token itself, also printed by orrery token create", line.Name)
 	}
 	who, err := c.api.Auth.findToken(c, token)
 	if err != nil {
@@ -107,7 +108,7 @@ func logOut(c *call) error {
 	var err error
 	if token, ambient := presentedToken(c.r); token != "" && !ambient {
 		c.who, err = c.api.Auth.findToken(c, token)
-		if orrery.CodeOf(err) == orrery.Invalid {
+		if check.CodeOf(err) == check.Invalid {
 			err = nil // it has ended already
 		}
 	} else {
@@ -136,10 +137,10 @@ func isPlaintext(r *http.Request) bool {
 
 // addRoles adds the caller's roles and the scopes that it can choose from.
 func addRoles(c *call, s *api.Session) {
-	highest := orrery.RoleNone
+	highest := access.RoleNone
 	s.Roles = []api.Grant{}
 	s.Scopes = []string{}
-	for _, scope := range c.who.Rights.Where(orrery.RolePing) {
+	for _, scope := range c.who.Rights.Where(access.RolePing) {
 		grant := api.Grant{Scope: scope, Role: c.who.Rights[scope].String()}
 		if i := slices.IndexFunc(c.who.grants, func(g *orrerypb.Grant) bool { return g.GetScope() == scope }); i >= 0 {
 			grant.Group = c.who.grants[i].GetGroup()

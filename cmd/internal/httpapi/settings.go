@@ -3,7 +3,6 @@ package httpapi
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/pauses"
@@ -11,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/settings"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 )
 
@@ -133,8 +133,8 @@ func getConfig(c *call) error {
 func getDefaults(c *call) error {
 	return showSettings(c, func(s gateway.Settings) any {
 		return api.Defaults{
-			NotifyWhen:       api.NotifiedEvents(orrery.Job{}, s.Config.Notify),
-			NotifyWhenUnset:  api.NotifiedEvents(orrery.Job{}, orrery.ClusterNotify{}),
+			NotifyWhen:       api.NotifiedEvents(job.Job{}, s.Config.Notify),
+			NotifyWhenUnset:  api.NotifiedEvents(job.Job{}, job.ClusterNotify{}),
 			AcknowledgeFor:   api.Duration(attention.AcknowledgedFor),
 			TokenExpires:     api.Duration(defaultTokenLife),
 			BackfillParallel: runs.DefaultParallel,
@@ -151,10 +151,10 @@ func showSchedulePaused(c *call) error {
 	return showSettings(c, func(s gateway.Settings) any { return api.Paused{Paused: s.SchedulePaused} })
 }
 
-func decodeConfig(c *call) (orrery.ClusterConfig, error) {
+func decodeConfig(c *call) (job.ClusterConfig, error) {
 	var sent api.ClusterConfig
 	if err := c.decodeBody(&sent); err != nil {
-		return orrery.ClusterConfig{}, err
+		return job.ClusterConfig{}, err
 	}
 	return sent.ToDomain()
 }

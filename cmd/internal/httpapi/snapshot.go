@@ -6,9 +6,9 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
@@ -56,7 +56,7 @@ func saveSnapshot(c *call) error {
 	case !self.Server:
 		return toServer(c)
 	case !standing.CaughtUp:
-		return orrery.Errorf(orrery.Unavailable, "%s may not have the latest state: %s", self.Name, standing.Waits)
+		return check.Errorf(check.Unavailable, "%s may not have the latest state: %s", self.Name, standing.Waits)
 	default:
 		c.warn(self.Name + " knows no leader: this answer may be outdated")
 	}
@@ -123,7 +123,7 @@ func (q restoreParams) options(c *call) (how api.RestoreOptions, err error) {
 	at := api.ArchiveAddress{URL: q.Archive, Endpoint: q.Endpoint, Region: q.Region, Addressing: q.Addressing}
 	if at != (api.ArchiveAddress{}) {
 		if err := archive.Location(at).Validate(); err != nil {
-			return how, orrery.Invalidf("archive: %v", err)
+			return how, check.Invalidf("archive: %v", err)
 		}
 	}
 	access, err := restore.ParseAccess(q.Access)

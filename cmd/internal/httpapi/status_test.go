@@ -25,9 +25,9 @@ import (
 func TestStatusListsProblems(t *testing.T) {
 	w := newWorld(t)
 	w.a.lags = map[string]uint64{"near": 10, "far": 7000, "silent": status.Silent, "gone": status.Silent}
-	w.a.ask("POST", "/v1/jobs", job("bad", "false")).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("asleep", "false")).want(201, "")
-	w.a.ask("POST", "/v1/jobs", job("soon", "true", `"schedule":"@every 1h"`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("bad", "false")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("asleep", "false")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("soon", "true", `"schedule":"@every 1h"`)).want(201, "")
 	for _, name := range []string{"bad", "asleep"} {
 		w.a.ask("POST", "/v1/jobs/"+name+"?wait=30s", "").want(200, "")
 	}
@@ -355,7 +355,7 @@ func TestStatusWhenTheLeaderDoesNotRespond(t *testing.T) {
 // The status names what is missing, however recent the waiting execution is.
 func TestStatusOfJobsThatFindNoMember(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("render", "true", `"tags":{"gpu":"yes"}`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("render", "true", `"tags":{"gpu":"yes"}`)).want(201, "")
 	alone := []api.Member{{Name: "a", Status: api.MemberAlive, Server: true, Tags: map[string]string{"dc": "dc1"}}}
 	s := elsewhere{w.a, "a", alone}.status()
 	why := "no member has gpu=yes; a has no gpu"
@@ -372,9 +372,9 @@ func TestStatusOfJobsThatFindNoMember(t *testing.T) {
 func TestStatusTruncatesLists(t *testing.T) {
 	w := newWorld(t)
 	for i := range 7 {
-		w.a.ask("POST", "/v1/jobs", job(fmt.Sprintf("render-%02d", i), "true")).want(201, "")
+		w.a.ask("POST", "/v1/jobs", jobJSON(fmt.Sprintf("render-%02d", i), "true")).want(201, "")
 		name := fmt.Sprintf("bad-%02d", i)
-		w.a.ask("POST", "/v1/jobs", job(name, "false")).want(201, "")
+		w.a.ask("POST", "/v1/jobs", jobJSON(name, "false")).want(201, "")
 		w.a.ask("POST", "/v1/jobs/"+name+"?wait=30s", "").want(200, "")
 	}
 	w.a.ask("POST", "/v1/pause", "").want(200, "")
@@ -400,9 +400,9 @@ func TestStatusTruncatesLists(t *testing.T) {
 // The reason is found even if newer executions are open.
 func TestStatusKnowsWhyAJobFailed(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", job("r", "false")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("r", "false")).want(201, "")
 	w.a.ask("POST", "/v1/jobs/r/run?wait=30s", "").want(200, "")
-	w.a.ask("POST", "/v1/jobs", job("r", "hang")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("r", "hang")).want(201, "")
 	for range 7 {
 		w.a.ask("POST", "/v1/jobs/r/run", "").want(200, "")
 	}

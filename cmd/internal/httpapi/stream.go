@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // eventStream writes server-sent events. The response starts with the first event, so earlier errors can
@@ -118,8 +118,8 @@ func (s *eventStream) close(err error) error {
 	if !s.hasStarted() {
 		return err
 	}
-	code, id := orrery.CodeOf(err), endID
-	if code == orrery.Unavailable || code == orrery.Unknown {
+	code, id := check.CodeOf(err), endID
+	if code == check.Unavailable || code == check.Unknown {
 		id = ""
 	}
 	s.c.errorText = err.Error()

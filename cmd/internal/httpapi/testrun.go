@@ -8,12 +8,13 @@ import (
 	"io"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -33,7 +34,7 @@ var testRunRoutes = []operation{{
 }}
 
 // TestRun runs an attempt on this member, outside the cluster's state. It is [executor.Client.TestRun].
-type TestRun func(ctx context.Context, run *orrerypb.RunAttempt, each func(spool.Record) error) (orrery.Result, error)
+type TestRun func(ctx context.Context, run *orrerypb.RunAttempt, each func(spool.Record) error) (execution.Result, error)
 
 // maxTestRuns limits concurrent test runs on a member. It is small because they use no slots.
 const maxTestRuns = 4
@@ -100,7 +101,7 @@ func testJob(c *call, q testJobParams) error {
 // runTest runs the attempt on this member and streams its events.
 func runTest(c *call, test *runs.Test) error {
 	if c.api.opts.TestRun == nil {
-		return orrery.Errorf(orrery.Unavailable, "%s cannot start test runs", c.api.self)
+		return check.Errorf(check.Unavailable, "%s cannot start test runs", c.api.self)
 	}
 	give := c.api.testRuns.take(c.who)
 	if give == nil {
@@ -146,14 +147,14 @@ func runTest(c *call, test *runs.Test) error {
 		}
 	}
 	end := api.TestRunEnd{
-		State:      orrery.OutcomeFailed.String(),
+		State:      execution.OutcomeFailed.String(),
 		Reason:     string(result.Reason),
 		ExitCode:   result.ExitCode,
 		StartedAt:  result.Started,
 		FinishedAt: result.Finished,
 	}
 	if result.Succeeded {
-		end.State = orrery.OutcomeSucceeded.String()
+		end.State = execution.OutcomeSucceeded.String()
 	}
 	_ = events.send("end", endID, end)
 	return nil

@@ -7,12 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -23,12 +23,12 @@ func testsInto(runs chan<- *orrerypb.RunAttempt) func(*httpapi.Options) {
 	return func(o *httpapi.Options) {
 		o.TestRun = func(
 			_ context.Context, run *orrerypb.RunAttempt, each func(spool.Record) error,
-		) (orrery.Result, error) {
+		) (execution.Result, error) {
 			runs <- run
 			for _, part := range []string{"caf\xc3", "\xa9\n"} {
 				_ = each(spool.Record{Stream: spool.Stdout, Data: []byte(part)})
 			}
-			return orrery.Result{Reason: orrery.ReasonExit, ExitCode: 3}, nil
+			return execution.Result{Reason: execution.ReasonExit, ExitCode: 3}, nil
 		}
 	}
 }
@@ -36,7 +36,7 @@ func testsInto(runs chan<- *orrerypb.RunAttempt) func(*httpapi.Options) {
 func TestATestRunChangesNothing(t *testing.T) {
 	runs := make(chan *orrerypb.RunAttempt, 8)
 	w := newWorld(t, testsInto(runs))
-	draft := job("report", "make report", `"processors":{"log":{}}`, `"timeout":"5h"`)
+	draft := jobJSON("report", "make report", `"processors":{"log":{}}`, `"timeout":"5h"`)
 	for _, m := range []*member{w.a, w.b} { // b has no shell, and forwards
 		m.ask("POST", "/v1/jobs:test", draft, "Idempotency-Key: same").
 			want(200, `"member":"a"`).want(200, `"data":"é\n"`).want(
@@ -60,7 +60,7 @@ func TestATestRunChangesNothing(t *testing.T) {
 func TestATestRunStaysInItsScope(t *testing.T) {
 	runs := make(chan *orrerypb.RunAttempt, 8)
 	w := newTeams(t, testsInto(runs))
-	draft := job("report", "id", `"scope":"lab"`)
+	draft := jobJSON("report", "id", `"scope":"lab"`)
 	w.apply("{scope: lab, members: {dc: dc1}, run_as: [lab]}")
 	w.a.ask("POST", "/v1/jobs:test", draft, boss).want(409, "in scope lab, no member has")
 
@@ -84,16 +84,23 @@ func TestInvalidTestRuns(t *testing.T) {
 	runs := make(chan *orrerypb.RunAttempt, 8)
 	w := newWorld(t, testsInto(runs))
 	w.a.ask("POST", "/v1/jobs:test", due("x", "61 * * * *")).want(400, "61")
-	w.a.ask("POST", "/v1/jobs:test", job("x", "true", `"tags":{"gpu":"yes"}`)).want(409, "gpu")
-	w.a.ask("POST", "/v1/jobs:test?member=b", job("x", "true")).want(400, "such as a")
+	w.a.ask("POST", "/v1/jobs:test", jobJSON("x", "true", `"tags":{"gpu":"yes"}`)).want(409, "gpu")
+	w.a.ask("POST", "/v1/jobs:test?member=b", jobJSON("x", "true")).want(400, "such as a")
 
-	alone := job("alone", "true", `"concurrency":"forbid"`)
-	w.a.ask("POST", "/v1/jobs", job("alone", "true", `"concurrency":"forbid"`, `"tags":{"gpu":"yes"}`)).want(201, "")
+	alone := jobJSON("alone", "true", `"concurrency":"forbid"`)
+	w.a.ask(
+		"POST",
+		"/v1/jobs",
+		jobJSON("alone", "true", `"concurrency":"forbid"`, `"tags":{"gpu":"yes"}`),
+	).want(
+		201,
+		"",
+	)
 	w.a.ask("POST", "/v1/jobs/alone/run", "") // it waits for a member
 	w.a.ask("POST", "/v1/jobs:test", alone).want(409, "does not allow overlap")
 
 	w.a.ask("POST", "/v1/pause", "").want(200, "")
-	w.a.ask("POST", "/v1/jobs:test", job("x", "true")).want(503, "paused")
+	w.a.ask("POST", "/v1/jobs:test", jobJSON("x", "true")).want(503, "paused")
 	if len(runs) > 0 {
 		t.Errorf("ran %v", <-runs)
 	}
@@ -115,19 +122,19 @@ func TestATestRunGetsTheSecretsThatItsAuthorMayUse(t *testing.T) {
 func TestTestRunsAreLimited(t *testing.T) {
 	begun, over := make(chan struct{}), make(chan struct{})
 	w := newWorld(t, func(o *httpapi.Options) {
-		o.TestRun = func(context.Context, *orrerypb.RunAttempt, func(spool.Record) error) (orrery.Result, error) {
+		o.TestRun = func(context.Context, *orrerypb.RunAttempt, func(spool.Record) error) (execution.Result, error) {
 			begun <- struct{}{}
 			<-over
-			return orrery.Result{Succeeded: true}, nil
+			return execution.Result{Succeeded: true}, nil
 		}
 	})
 	const most = 4
 	replies := make(chan reply)
 	for range most {
-		go func() { replies <- w.a.ask("POST", "/v1/jobs:test?member=a", job("x", "true")) }()
+		go func() { replies <- w.a.ask("POST", "/v1/jobs:test?member=a", jobJSON("x", "true")) }()
 		<-begun
 	}
-	refused := w.a.ask("POST", "/v1/jobs:test?member=a", job("x", "true"))
+	refused := w.a.ask("POST", "/v1/jobs:test?member=a", jobJSON("x", "true"))
 	close(over)
 	for range most {
 		(<-replies).want(200, `"state":"succeeded"`)
@@ -160,7 +167,7 @@ func TestATestRunFollowsTheTable(t *testing.T) {
 			if cell.post != "" {
 				w.a.ask("POST", cell.post, "", boss).want(200, "")
 			}
-			w.a.ask("POST", "/v1/jobs:test", job("report", "true", cell.draft), boss).
+			w.a.ask("POST", "/v1/jobs:test", jobJSON("report", "true", cell.draft), boss).
 				want(map[gate.Effect]int{gate.Passes: 200, gate.Refused: 409}[cell.want], "")
 		})
 	}
@@ -168,21 +175,21 @@ func TestATestRunFollowsTheTable(t *testing.T) {
 
 func TestADraftCannotLeaveOutTheApproval(t *testing.T) {
 	w := newWorld(t, testsInto(make(chan *orrerypb.RunAttempt, 1)))
-	w.a.ask("POST", "/v1/jobs:apply", "["+job("deploy", "true", `"approval":true`)+"]").want(200, "")
-	w.a.ask("POST", "/v1/jobs:test", job("deploy", "true", `"timeout":"1m"`)).want(409, "needs an approval")
+	w.a.ask("POST", "/v1/jobs:apply", "["+jobJSON("deploy", "true", `"approval":true`)+"]").want(200, "")
+	w.a.ask("POST", "/v1/jobs:test", jobJSON("deploy", "true", `"timeout":"1m"`)).want(409, "needs an approval")
 }
 
 func TestATestRunHoldsAFreeResource(t *testing.T) {
 	var w *world
-	draft := job("report", "true", `"uses":{"db":1}`)
+	draft := jobJSON("report", "true", `"uses":{"db":1}`)
 	w = newWorld(t, func(o *httpapi.Options) {
 		o.TestRun = func(
 			_ context.Context, run *orrerypb.RunAttempt, _ func(spool.Record) error,
-		) (orrery.Result, error) {
+		) (execution.Result, error) {
 			w.a.ask("GET", "/v1/resources/db", "").
 				want(200, `"holders":[{"job":"report","execution":"","amount":1,"test":true}]`)
 			w.a.ask("POST", "/v1/jobs:test", draft).want(409, "1 of 1 are in use")
-			return orrery.Result{Succeeded: run.GetExclusive() && run.GetRestartable()}, nil
+			return execution.Result{Succeeded: run.GetExclusive() && run.GetRestartable()}, nil
 		}
 	})
 	w.a.ask("POST", "/v1/jobs:apply", `[{"resource":"db","capacity":1}]`).want(200, "")
@@ -202,6 +209,6 @@ func TestValidateNamesMembersToUpgrade(t *testing.T) {
 		Member:  "a",
 		Missing: placement.Missing(placement.FeaturesOf(placement.Release100)),
 	})
-	w.a.ask("POST", "/v1/jobs:plan", "["+job("report", "true", `"each":{"shards":2}`)+"]").
+	w.a.ask("POST", "/v1/jobs:plan", "["+jobJSON("report", "true", `"each":{"shards":2}`)+"]").
 		want(200, "waits: a must be upgraded to run jobs with each")
 }

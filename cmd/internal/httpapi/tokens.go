@@ -7,10 +7,11 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/plan"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -78,21 +79,21 @@ func createToken(c *call) error {
 		return err
 	}
 	if sent.Scope == "" {
-		sent.Scope, err = c.who.Rights.Narrow(orrery.RoleAdmin, "").Home()
+		sent.Scope, err = c.who.Rights.Narrow(access.RoleAdmin, "").Home()
 		if err != nil {
 			return err
 		}
 	}
 	token, secret := &orrerypb.TokenRecord{
 		Name:          sent.Name,
-		Scope:         cmp.Or(sent.Scope, orrery.AllScopes),
+		Scope:         cmp.Or(sent.Scope, access.AllScopes),
 		Role:          uint32(role),
 		Proxy:         proxy,
 		Worker:        sent.Role == api.RoleWorker,
 		Tags:          sent.Tags,
 		ForgetAfterNs: int64(sent.ForgetAfter),
 		ExpiresNs: wire.Nanos(
-			time.Now().Add(min(cmp.Or(time.Duration(sent.Expires), defaultTokenLife), 2*orrery.MaxTokenLife)).
+			time.Now().Add(min(cmp.Or(time.Duration(sent.Expires), defaultTokenLife), 2*access.MaxTokenLife)).
 				Truncate(time.Second),
 		),
 	}, ""
@@ -104,7 +105,7 @@ func createToken(c *call) error {
 	}
 	token.Hash, err = hex.DecodeString(sent.Hash)
 	if err != nil || len(token.Hash) != len(auth.Hash{}) || sent.Hash == auth.HashOf("") {
-		return orrery.Invalidf("hash: expected the SHA-256 of the token, 64 hexadecimal digits")
+		return check.Invalidf("hash: expected the SHA-256 of the token, 64 hexadecimal digits")
 	}
 	created, err := c.client().CreateToken(token)
 	if err != nil {
@@ -120,17 +121,17 @@ func createToken(c *call) error {
 
 // roleOf is [auth.ParseRole] for a token of the cluster, which may be one for remote workers. That has no role
 // in the API.
-func roleOf(sent api.TokenRequest) (role orrery.Role, proxy bool, err error) {
+func roleOf(sent api.TokenRequest) (role access.Role, proxy bool, err error) {
 	if sent.Role == api.RoleWorker {
 		err = placement.CheckAbsence("forget_after", time.Duration(sent.ForgetAfter))
-		return orrery.RoleNone, false, cmp.Or(orrery.CheckWorkerTags(sent.Tags), err)
+		return access.RoleNone, false, cmp.Or(placement.CheckWorkerTags(sent.Tags), err)
 	}
 	if role, proxy, err = auth.ParseRole(sent.Role); err != nil {
-		err = orrery.Invalidf("%v; or worker", err)
+		err = check.Invalidf("%v; or worker", err)
 	} else if len(sent.Tags) > 0 {
-		err = orrery.Invalidf("tags: only for the role worker, not for %s", sent.Role)
+		err = check.Invalidf("tags: only for the role worker, not for %s", sent.Role)
 	} else if sent.ForgetAfter != 0 {
-		err = orrery.Invalidf("forget_after: only for the role worker, not for %s", sent.Role)
+		err = check.Invalidf("forget_after: only for the role worker, not for %s", sent.Role)
 	}
 	return role, proxy, err
 }
@@ -138,7 +139,7 @@ func roleOf(sent api.TokenRequest) (role orrery.Role, proxy bool, err error) {
 func revokeToken(c *call) error {
 	id, err := strconv.ParseUint(c.r.PathValue("id"), 10, 64)
 	if err != nil {
-		return orrery.Errorf(orrery.NotFound, "no token %q: expected its id, as in the list of tokens",
+		return check.Errorf(check.NotFound, "no token %q: expected its id, as in the list of tokens",
 			c.r.PathValue("id"))
 	}
 	return c.reply(c.client().RevokeToken(id))
@@ -150,7 +151,7 @@ type revokeParams struct {
 
 func revokeTokensBy(c *call, q revokeParams) error {
 	if q.By == "" {
-		return orrery.Invalidf("by: missing: expected the person whose tokens and logins to revoke")
+		return check.Invalidf("by: missing: expected the person whose tokens and logins to revoke")
 	}
 	revoked, err := c.client().RevokeTokensBy(q.By)
 	if !c.who.IsAdmin() {

@@ -15,7 +15,7 @@ import (
 )
 
 func due(name, schedule string, more ...string) string {
-	return strings.Replace(job(name, "true", more...), "@manually", schedule, 1)
+	return strings.Replace(jobJSON(name, "true", more...), "@manually", schedule, 1)
 }
 
 func upcoming(w *world, query string) api.Upcoming {

@@ -8,15 +8,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // putAsOlder writes a job as a member of 48d6b2b does.
-func (w *world) putAsOlder(j orrery.Job) {
+func (w *world) putAsOlder(j job.Job) {
 	w.t.Helper()
 	if j.Executor == "" {
 		j.Executor = "shell"
@@ -55,7 +56,7 @@ func (w *world) awaitWarning(part string, headers ...string) (all string) {
 func TestAnOlderJobRunsAsItDidUntilItIsWrittenAgain(t *testing.T) {
 	w := newWorld(t)
 	const file = `{"name":"a","schedule":"0 3 * * *","executor":"shell","executor_config":{"command":"hang","env":"A=\"x\""}}`
-	w.putAsOlder(orrery.Job{
+	w.putAsOlder(job.Job{
 		Name:           "a",
 		Schedule:       "0 3 * * *",
 		Executor:       "shell",
@@ -105,13 +106,13 @@ func TestAnOlderJobRunsAsItDidUntilItIsWrittenAgain(t *testing.T) {
 func TestAPlanSaysWhatAnUnchangedFileChanges(t *testing.T) {
 	w := newWorld(t)
 	at := time.Date(2100, 1, 1, 8, 0, 0, 0, time.UTC)
-	w.putAsOlder(orrery.Job{
+	w.putAsOlder(job.Job{
 		Name:      "a",
 		Schedule:  "@manually",
 		Timezone:  "Asia/Tokyo",
 		ExpiresAt: at,
-		Overlap:   orrery.OverlapQueue,
-		Misfire:   orrery.MisfireAll,
+		Overlap:   job.OverlapQueue,
+		Misfire:   schedule.MisfireAll,
 	})
 	const same = `"timezone":"Asia/Tokyo","overlap":"queue","misfire":"all"`
 	for field, want := range map[string]string{
@@ -127,31 +128,31 @@ func TestAPlanSaysWhatAnUnchangedFileChanges(t *testing.T) {
 		`"history":5`:                          "history: is lowered from 100 to 5",
 		`"history":500`:                        "",
 	} {
-		change := w.planOf(job("a", "true", same, field))
+		change := w.planOf(jobJSON("a", "true", same, field))
 		got := strings.Join(change.Cautions, "\n")
 		if !strings.HasPrefix(got, want) || (want == "" && got != "") ||
 			(want != "" && !slices.Contains(change.Warnings, got)) {
 			t.Errorf("%s: %+v", field, change)
 		}
 	}
-	w.a.ask("PUT", "/v1/jobs/a", job("a", "true", `"history":0`)).want(201, "")
-	if change := w.planOf(job("a", "false", `"history":0`)); change.Cautions != nil {
+	w.a.ask("PUT", "/v1/jobs/a", jobJSON("a", "true", `"history":0`)).want(201, "")
+	if change := w.planOf(jobJSON("a", "false", `"history":0`)); change.Cautions != nil {
 		t.Errorf("once it keeps no history: %+v", change)
 	}
 }
 
 func TestStatusNamesOlderJobsThatBehaveDifferently(t *testing.T) {
 	w := newWorld(t)
-	w.putAsOlder(orrery.Job{Name: "first", Schedule: "@manually", StartDeadline: time.Minute})
-	w.putAsOlder(orrery.Job{Name: "rescue", Needs: []orrery.Need{{Job: "first", On: orrery.NeedFailure}}})
-	w.putAsOlder(orrery.Job{
+	w.putAsOlder(job.Job{Name: "first", Schedule: "@manually", StartDeadline: time.Minute})
+	w.putAsOlder(job.Job{Name: "rescue", Needs: []job.Need{{Job: "first", On: job.NeedFailure}}})
+	w.putAsOlder(job.Job{
 		Name:     "later",
-		Needs:    []orrery.Need{{Job: "first"}},
+		Needs:    []job.Need{{Job: "first"}},
 		StartsAt: time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC),
 	})
-	w.putAsOlder(orrery.Job{Name: "plugin", Schedule: "@manually", Executor: "elsewhere"})
-	w.putAsOlder(orrery.Job{Name: "logs", Schedule: "@manually", Processors: map[string]map[string]string{"files": {}}})
-	w.a.ask("PUT", "/v1/jobs/new", job("new", "true", `"processors":{"files":{}}`)).want(201, "")
+	w.putAsOlder(job.Job{Name: "plugin", Schedule: "@manually", Executor: "elsewhere"})
+	w.putAsOlder(job.Job{Name: "logs", Schedule: "@manually", Processors: map[string]map[string]string{"files": {}}})
+	w.a.ask("PUT", "/v1/jobs/new", jobJSON("new", "true", `"processors":{"files":{}}`)).want(201, "")
 	all := w.awaitWarning("job logs was stored before release 1.0.0: its new log files have mode 0600")
 	for job, want := range map[string]bool{
 		"rescue": true,
@@ -172,7 +173,7 @@ func TestJobsThatUseVariablesWhichTheyDoNotInherit(t *testing.T) {
 		o.Withheld = names[0]
 		names = names[1:]
 	})}
-	java := job("java", "$JAVA_HOME/bin/java $ONLY_ON_B $NOWHERE")
+	java := jobJSON("java", "$JAVA_HOME/bin/java $ONLY_ON_B $NOWHERE")
 	const want = "uses $JAVA_HOME, which the agent has on a but jobs do not inherit"
 	if got := w.planOf(java, boss).Warnings; !strings.Contains(strings.Join(got, "\n"), want) {
 		t.Errorf("plan: %q", got)
@@ -193,7 +194,7 @@ func TestJobsThatUseVariablesWhichTheyDoNotInherit(t *testing.T) {
 	w.apply(`[{scope: shop, run_as: any, members: {team: shop}}]`)
 	team := bearer(w.token("dev", "shop", "write").Token)
 	if got := strings.Join(
-		w.planOf(job("own", "echo $JAVA_HOME"), team).Warnings, "\n",
+		w.planOf(jobJSON("own", "echo $JAVA_HOME"), team).Warnings, "\n",
 	); strings.Contains(got, "uses $") {
 		t.Errorf("a team learns about a member that is not its own: %s", got)
 	}
@@ -204,9 +205,9 @@ func TestJobsThatUseVariablesWhichTheyDoNotInherit(t *testing.T) {
 
 func TestStatusFindsVariablesBeyondTheFirstPageOfJobs(t *testing.T) {
 	w := newWorld(t, func(o *httpapi.Options) { o.Withheld = []string{"JAVA_HOME"} })
-	jobs := []string{job("z", "echo $JAVA_HOME")}
+	jobs := []string{jobJSON("z", "echo $JAVA_HOME")}
 	for i := range 1000 {
-		jobs = append(jobs, job(fmt.Sprint("j", i), "true"))
+		jobs = append(jobs, jobJSON(fmt.Sprint("j", i), "true"))
 	}
 	slices.Reverse(jobs)
 	w.a.ask("POST", "/v1/jobs:apply", "["+strings.Join(jobs, ",")+"]").want(200, "")

@@ -1,12 +1,13 @@
 package httpapi
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/podwait"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -54,8 +55,8 @@ type whyParams struct {
 }
 
 func explainDue(c *call, q whyParams) error {
-	if _, err := orrery.ParseDate(q.Due); err == nil { // it would be read as midnight
-		return orrery.Invalidf("due %q: expected a time such as 02:30 after the date", q.Due)
+	if _, err := schedule.ParseDate(q.Due); err == nil { // it would be read as midnight
+		return check.Invalidf("due %q: expected a time such as 02:30 after the date", q.Due)
 	}
 	cluster, err := clusterOf(c)
 	if err != nil {

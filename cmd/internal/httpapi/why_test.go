@@ -12,9 +12,9 @@ import (
 // A job that was fixed after it failed is explained by the version that ran.
 func TestWhyUsesTheVersionThatRan(t *testing.T) {
 	w := raisedWorld(t, withTokens)
-	w.a.ask("POST", "/v1/jobs", job("a", "false"), with("write")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "false"), with("write")).want(201, "")
 	w.a.ask("POST", "/v1/jobs/a/run?wait=30s", "", with("write")).want(200, "")
-	w.a.ask("POST", "/v1/jobs", job("a", "true", `"retries":3`), with("write")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true", `"retries":3`), with("write")).want(201, "")
 	why := func() api.Why {
 		return as[api.Why](w.b.ask("GET", "/v1/executions/1/why", "", with("read")).want(200, ""))
 	}
@@ -38,7 +38,7 @@ func TestWhyShowsTheEndOfTheOutput(t *testing.T) {
 		"false":    "",
 		"say fine": "",
 	} {
-		w.a.ask("POST", "/v1/jobs", job("a", command), with("write")).want(201, "")
+		w.a.ask("POST", "/v1/jobs", jobJSON("a", command), with("write")).want(201, "")
 		id := w.a.ask("POST", "/v1/jobs/a/run?wait=30s", "", with("write")).want(200, "").header.Get(
 			"X-Orrery-Execution",
 		)
@@ -58,7 +58,7 @@ func TestWhyADueTimeDidNotRun(t *testing.T) {
 		return as[api.Why](w.b.ask("GET", "/v1/jobs/a/why"+query, "", with("read")).want(status, ""))
 	}
 	w.a.ask("GET", "/v1/jobs/a/why", "", with("read")).want(404, "")
-	w.a.ask("POST", "/v1/jobs", job("a", "false", `"schedule":"@every 1s"`), with("write")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "false", `"schedule":"@every 1s"`), with("write")).want(201, "")
 	eventually(t, "a due time ran", func() bool { return why("", 200).State == "failed" })
 	ran := why("", 200)
 	got := why("?due="+ran.Due.Format("2006-01-02T15:04:05.999999999Z"), 200)
@@ -82,7 +82,7 @@ func TestWhyOfAManualRun(t *testing.T) {
 		return as[api.Why](w.b.ask("GET", "/v1/jobs/a/why", "", with("read")).want(200, ""))
 	}
 	const never = "The job has no due times: it only runs manually."
-	w.a.ask("POST", "/v1/jobs", job("a", "false", `"schedule":"@manually"`), with("write")).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "false", `"schedule":"@manually"`), with("write")).want(201, "")
 	if got := why(); got.Text != never || got.Execution != "" {
 		t.Errorf("before it ran: %+v", got)
 	}
@@ -100,7 +100,7 @@ func TestWhyMentionsAPause(t *testing.T) {
 	w := raisedWorld(t, withTokens)
 	w.a.ask("PUT", "/v1/cluster/config", `{"misfire_after":"1ms"}`, with("admin")).want(200, "")
 	w.a.ask("POST", "/v1/schedule/pause", "", with("admin")).want(200, "")
-	w.a.ask("POST", "/v1/jobs", job("a", "true", `"schedule":"@every 1s"`, `"misfire":"skip"`), with("write")).
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true", `"schedule":"@every 1s"`, `"misfire":"skip"`), with("write")).
 		want(201, "")
 	why := func(query string) api.Why {
 		return as[api.Why](w.b.ask("GET", "/v1/jobs/a/why"+query, "", with("read")).want(200, ""))
@@ -124,7 +124,7 @@ func TestWhyMentionsAPause(t *testing.T) {
 func TestWhyKnowsWhoCancelled(t *testing.T) {
 	for name, options := range map[string][]func(*httpapi.Options){"writer": {withTokens}, "": nil} {
 		w := raisedWorld(t, options...)
-		w.a.ask("POST", "/v1/jobs", job("a", "hang"), with("write")).want(201, "")
+		w.a.ask("POST", "/v1/jobs", jobJSON("a", "hang"), with("write")).want(201, "")
 		w.a.ask("POST", "/v1/jobs/a/run", "", with("write")).want(200, "")
 		w.a.ask("POST", "/v1/jobs/a/executions/1/cancel", "", with("write")).want(200, "")
 		got := as[api.Why](w.b.ask("GET", "/v1/executions/1/why", "", with("read")).
@@ -139,10 +139,10 @@ func TestWhyKnowsWhoCancelled(t *testing.T) {
 func TestWhyAJobNoLongerRuns(t *testing.T) {
 	w := raisedWorld(t)
 	why := func() api.Why { return as[api.Why](w.b.ask("GET", "/v1/jobs/a/why", "").want(200, "")) }
-	w.a.ask("POST", "/v1/jobs", job("a", "true", `"schedule":"@every 1s"`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true", `"schedule":"@every 1s"`)).want(201, "")
 	eventually(t, "it has run", func() bool { return why().State == "succeeded" })
 	end := time.Now().UTC().Format(time.RFC3339)
-	w.a.ask("POST", "/v1/jobs", job("a", "true", `"schedule":"@every 1s"`, `"expires_at":"`+end+`"`)).want(201, "")
+	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true", `"schedule":"@every 1s"`, `"expires_at":"`+end+`"`)).want(201, "")
 	got := why()
 	if got.Execution == "" || got.Rule != "expires_at: "+end ||
 		!strings.Contains(got.Text, " That was its last due time: the job expired at ") {

@@ -5,10 +5,11 @@ import (
 	"net/http"
 	"regexp"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // workerOutputPath is served only by remote workers. Its parameter q is an outputRequest as JSON.
@@ -65,11 +66,11 @@ func (a *workerAPI) serveDrain(c *call) error {
 // outputRequest asks a remote worker for the output of one of its attempts. The response is that of the API, except
 // with Follow.
 type outputRequest struct {
-	Attempt   orrery.AttemptID `json:"attempt"`
-	CreatedNs int64            `json:"created_ns,omitzero"` // as in [output.Attempt]
-	Stream    string           `json:"stream,omitzero"`
-	Tail      int              `json:"tail,omitzero"`
-	Records   bool             `json:"records,omitzero"`
+	Attempt   execution.AttemptID `json:"attempt"`
+	CreatedNs int64               `json:"created_ns,omitzero"` // as in [output.Attempt]
+	Stream    string              `json:"stream,omitzero"`
+	Tail      int                 `json:"tail,omitzero"`
+	Records   bool                `json:"records,omitzero"`
 
 	Grep  *regexp.Regexp `json:"grep,omitzero"`
 	Limit int            `json:"limit,omitzero"`
@@ -87,7 +88,7 @@ type followed struct {
 func (a *workerAPI) serveOutput(c *call) error {
 	var r outputRequest
 	if err := json.Unmarshal([]byte(c.query.Get("q")), &r); err != nil {
-		return orrery.Invalidf("q: %v", err)
+		return check.Invalidf("q: %v", err)
 	}
 	if output.IsOfOther(a.backend.Spool(), r.Attempt, r.CreatedNs) {
 		return output.ErrRemoved

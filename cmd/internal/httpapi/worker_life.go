@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // drainRemote records the drain of a remote worker in the state. Without a leader, or before all servers are upgraded,
@@ -16,9 +16,9 @@ func drainRemote(c *call, m api.Member, yes bool) error {
 		c.warn(fmt.Sprintf("the drain ends once %s has been away for %s, or stops with connect-ephemeral",
 			m.Name, api.FormatDays(time.Duration(m.Remote.ForgetAfter))))
 	}
-	code := orrery.CodeOf(err)
-	noLeader := code == orrery.Unavailable || code == orrery.Unknown
-	needsWorker := code == orrery.Conflict || (yes && noLeader) || (!yes && err == nil)
+	code := check.CodeOf(err)
+	noLeader := code == check.Unavailable || code == check.Unknown
+	needsWorker := code == check.Conflict || (yes && noLeader) || (!yes && err == nil)
 	if !needsWorker || m.Status != api.MemberAlive {
 		return err
 	}
@@ -31,7 +31,7 @@ func expectAbsence(c *call) error {
 		return err
 	}
 	if sent.UpTo == 0 {
-		return orrery.Invalidf("up_to: missing: expected how long the worker may be away, such as 14h")
+		return check.Invalidf("up_to: missing: expected how long the worker may be away, such as 14h")
 	}
 	upTo := time.Duration(sent.UpTo)
 	return setAbsence(c, upTo, "may be away for up to "+api.FormatDays(upTo))
@@ -43,7 +43,7 @@ func expectPresence(c *call) error { return setAbsence(c, 0, "is no longer expec
 func setAbsence(c *call, upTo time.Duration, predicate string) error {
 	name := c.r.PathValue("name")
 	if m, err := c.api.member(name); err == nil && m.Remote == nil && m.Status != api.MemberLeft {
-		return orrery.Errorf(orrery.Conflict,
+		return check.Errorf(check.Conflict,
 			"%s is not a remote worker: while it is away, use orrery problem acknowledge member:%[1]s", name)
 	}
 	return c.reply(name+" "+predicate, c.client().ExpectAbsence(name, upTo))

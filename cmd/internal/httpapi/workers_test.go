@@ -210,8 +210,8 @@ func TestAWorkerNeitherSeesNorAnswersTheCaller(t *testing.T) {
 		t.Errorf("%d %s", r.status, r.body)
 	}
 	w.b.ask("GET", "/v1/members/till/recording/file", "", boss).want(409, "is a remote worker")
-	w.b.ask("POST", "/v1/jobs:test", job("draft", "say", inBerlin), boss).want(409, "matches only remote workers")
-	w.b.ask("POST", "/v1/jobs:test?member=till", job("draft", "say"), boss).want(400, "takes no test runs")
+	w.b.ask("POST", "/v1/jobs:test", jobJSON("draft", "say", inBerlin), boss).want(409, "matches only remote workers")
+	w.b.ask("POST", "/v1/jobs:test?member=till", jobJSON("draft", "say"), boss).want(400, "takes no test runs")
 }
 
 func TestApplyWarnsOfWhatAWorkerWillNotDo(t *testing.T) {
@@ -240,7 +240,7 @@ func TestApplyWarnsOfWhatAWorkerWillNotDo(t *testing.T) {
 	w.a.ask(
 		"POST",
 		"/v1/jobs",
-		job("gets-its-scope", "say", `"tags":{"site":"berlin"}`),
+		jobJSON("gets-its-scope", "say", `"tags":{"site":"berlin"}`),
 		bearer(w.token("ci", "shop", "write").Token),
 	).want(201, "").wantWarning("")
 }
@@ -249,7 +249,7 @@ func TestWhyNamesADisconnectedWorker(t *testing.T) {
 	w, token := newBranch(t)
 	w.disconnect(w.admit(token, "till", nil))
 	w.admit(w.workerToken("rome", "shop", "rome"), "unrelated", nil)
-	w.a.ask("POST", "/v1/jobs", job("tills", "say", inBerlin), boss).want(201, "").
+	w.a.ask("POST", "/v1/jobs", jobJSON("tills", "say", inBerlin), boss).want(201, "").
 		wantWarning("waits: remote worker till is not connected")
 	why := w.b.ask("GET", "/v1/executions/"+w.run("tills", "")+"/why", "", boss).
 		want(200, "remote worker till is not connected")

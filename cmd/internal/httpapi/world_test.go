@@ -19,7 +19,6 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
@@ -28,6 +27,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/memserver"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -170,11 +171,11 @@ func (m *member) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Respon
 	read := r.GetGetJob() != nil || r.GetStatus() != nil
 	if read && m.deaf != nil {
 		return &orrerypb.Response{
-			Answer: &orrerypb.Answer{Code: string(orrery.CodeOf(m.deaf)), Text: m.deaf.Error()},
+			Answer: &orrerypb.Answer{Code: string(check.CodeOf(m.deaf)), Text: m.deaf.Error()},
 		}, nil
 	}
 	if get := r.GetGetJob(); get != nil && m.behind && !get.GetConsistent() {
-		return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.NotFound), Text: "no such job yet"}}, nil
+		return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(check.NotFound), Text: "no such job yet"}}, nil
 	}
 	if m.former > 0 &&
 		(r.GetFindJobs() != nil || r.GetListRuns() != nil || r.GetCount() != nil || r.GetChain() != nil) {
@@ -250,7 +251,7 @@ func (m *member) Standing() gateway.Standing {
 }
 func (m *member) Spool() output.Spool {
 	if !m.server {
-		return spool.Open(m.t.TempDir(), func(orrery.AttemptID) bool { return false })
+		return spool.Open(m.t.TempDir(), func(execution.AttemptID) bool { return false })
 	}
 	return m.Output.Reader()
 }
@@ -305,7 +306,7 @@ func (m *member) Remove(_ context.Context, name string) error {
 }
 func (m *member) RemovePeer(_ context.Context, id string) error {
 	if id == "x" {
-		return orrery.Errorf(orrery.NotFound, "no such server")
+		return check.Errorf(check.NotFound, "no such server")
 	}
 	m.called("remove peer %s", id)
 	return nil
@@ -406,8 +407,8 @@ func as[T any](r reply) (v T) {
 	return v
 }
 
-// job returns the definition of a manual job that runs a command.
-func job(name, command string, more ...string) string {
+// jobJSON returns the definition of a manual job that runs a command.
+func jobJSON(name, command string, more ...string) string {
 	return fmt.Sprintf(`{"name":%q,"schedule":"@manually","executor":"shell","executor_config":{"command":%q}%s}`,
 		name, command, strings.Join(append([]string{""}, more...), ","))
 }

@@ -12,7 +12,7 @@ import (
 
 func TestRemovingAZeroIsAChange(t *testing.T) {
 	w := newWorld(t)
-	with, without := job("a", "true", `"history":0`), job("a", "true")
+	with, without := jobJSON("a", "true", `"history":0`), jobJSON("a", "true")
 	w.a.ask("POST", "/v1/jobs", with).want(201, `"history":0`)
 	w.a.ask("POST", "/v1/jobs:apply", "["+without+"]").want(200, `{"field":"history","before":0,"after":null}`)
 	w.a.ask("GET", "/v1/jobs/a?fields=history,kill_grace", "").want(200, `{"history":null,"kill_grace":null}`)

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/incident"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -70,7 +70,7 @@ func alertNamesOf(told *orrerypb.Told) (names []string) {
 }
 
 // alertmanager raises the alerts of some incidents, and ends those that they no longer have.
-func alertmanager(s Service, n news) orrery.Webhook {
+func alertmanager(s Service, n news) job.Webhook {
 	all := []alert{}
 	for _, change := range n.changes {
 		firing := alertNamesOf(change.Told)

@@ -14,11 +14,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/incident"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // alertmanagerServer is a real Alertmanager on loopback, without receivers.
@@ -133,7 +133,7 @@ func alertsIn(t *testing.T, body string) (all []alert) {
 // Routes and silences match these names and labels.
 func TestAlertsFollowTheKindsOfAnIncident(t *testing.T) {
 	url, got := listen(t, nil)
-	h := leading(t, Hooks{Services: services(t, "alertmanager "+url+"/am KEY"), When: orrery.NewsAll, Cluster: "main"})
+	h := leading(t, Hooks{Services: services(t, "alertmanager "+url+"/am KEY"), When: job.NewsAll, Cluster: "main"})
 	firing := func() (names []string) {
 		isFiring := map[string]bool{}
 		for _, r := range got() {

@@ -5,10 +5,11 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -30,7 +31,7 @@ func (s *Sender) isAnswered(ctx context.Context, n *orrerypb.Notification) (bool
 }
 
 // addQuestion adds the question of an execution, which may be nil, to template data. address is that of the API, or "".
-func addQuestion(notice *orrery.Notice, record *orrerypb.ExecutionRecord, items []*orrerypb.ItemValues, address string) {
+func addQuestion(notice *job.Notice, record *orrerypb.ExecutionRecord, items []*orrerypb.ItemValues, address string) {
 	notice.ExitCode = 0
 	notice.Output = questionOf(record) + describeAsked(record.GetApproval(), items)
 	r := &report{Notice: *notice, why: notice.Output}
@@ -44,7 +45,7 @@ func questionOf(record *orrerypb.ExecutionRecord) string {
 	if record == nil {
 		return ""
 	}
-	text := explain.FromRecord(record, orrery.Job{}).Text
+	text := explain.FromRecord(record, job.Job{}).Text
 	if who := record.GetAuthor().GetWho(); who != "" {
 		text += " It was started by " + oneLine(who, maxOrigin) + "."
 	}
@@ -52,7 +53,7 @@ func questionOf(record *orrerypb.ExecutionRecord) string {
 		text += fmt.Sprintf(" It retries the unfinished work of execution %d.", record.GetRepairs())
 	}
 	if record.GetOwnDate() {
-		text += " It is for " + orrery.Date(record.GetDate()).String() + "."
+		text += " It is for " + schedule.Date(record.GetDate()).String() + "."
 	}
 	if record.GetBackfill() != 0 {
 		text += fmt.Sprintf(" Each date of backfill %d needs its own approval.", record.GetBackfill())

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify/mailtest"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -16,7 +16,7 @@ func TestAQuestionReachesPeopleAndRaisesNoAlert(t *testing.T) {
 	url, got := listen(t, nil)
 	server := mailtest.New(t, mailtest.Options{})
 	hooks := Hooks{
-		After:       orrery.Webhook{URL: url + "/webhook"},
+		After:       job.Webhook{URL: url + "/webhook"},
 		OnlyFailure: true,
 		Mail:        Mail{Host: server.Host, Port: server.Port, From: "jobs@example.org", OnlyFailure: true},
 		Link:        "https://orrery.example.org",

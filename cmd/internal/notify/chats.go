@@ -4,7 +4,7 @@ import (
 	"mime"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // Messages quote what jobs print and what callers send. No chat may take that for markup: a value could then put a
@@ -13,7 +13,7 @@ import (
 // slackEscapes escapes Slack's special characters, so that a job's output cannot mention users.
 var slackEscapes = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
 
-func slack(_ Service, m message) orrery.Webhook {
+func slack(_ Service, m message) job.Webhook {
 	sign := ":red_circle:"
 	if m.good {
 		sign = ":large_green_circle:"
@@ -32,7 +32,7 @@ var discordEscapes = strings.NewReplacer(
 )
 
 // discord puts the body into a block of code, in which Discord shows neither markup nor links.
-func discord(_ Service, m message) orrery.Webhook {
+func discord(_ Service, m message) job.Webhook {
 	const fence = "```"
 	head, foot := discordEscapes.Replace(m.title)+"\n"+fence+"\n", "\n"+fence+"\n"+m.link
 	m.link = ""
@@ -43,7 +43,7 @@ func discord(_ Service, m message) orrery.Webhook {
 	})
 }
 
-func teams(_ Service, m message) orrery.Webhook {
+func teams(_ Service, m message) job.Webhook {
 	colour := "Attention"
 	if m.good {
 		colour = "Good"
@@ -89,8 +89,8 @@ func teamsLines(text string) (blocks []any) {
 	return blocks
 }
 
-func ntfy(s Service, m message) orrery.Webhook {
-	h := orrery.Webhook{Headers: map[string]string{
+func ntfy(s Service, m message) job.Webhook {
+	h := job.Webhook{Headers: map[string]string{
 		"Content-Type": "text/plain; charset=utf-8",
 		"Title":        mime.BEncoding.Encode("utf-8", m.title),
 		"Tags":         "rotating_light",

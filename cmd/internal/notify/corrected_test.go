@@ -3,13 +3,13 @@ package notify
 import (
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 func TestACorrectedEndHasItsOwnKey(t *testing.T) {
-	lost, succeeded := uint32(orrery.OutcomeLost), uint32(orrery.OutcomeSucceeded)
+	lost, succeeded := uint32(execution.OutcomeLost), uint32(execution.OutcomeSucceeded)
 	now := &orrerypb.ExecutionRecord{Outcome: succeeded, FormerOutcome: lost}
 	loss := &orrerypb.Notification{
 		Kind: store.NotificationAfter, Outcome: lost, Record: &orrerypb.ExecutionRecord{Outcome: lost},

@@ -9,8 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/incident"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -35,7 +36,7 @@ const (
 type assignment struct {
 	to        subscriber
 	survey    incident.Survey
-	when      func(scope string) orrery.News // as in [incident.Audience]
+	when      func(scope string) job.News // as in [incident.Audience]
 	ledger    ledger
 	former    Service   // of a receiver that is gone, where its incidents are withdrawn; zero: nowhere
 	doubtedAt time.Time // what the receiver was told before may have been withdrawn at another address
@@ -163,7 +164,7 @@ func (c *courier) tell(ctx context.Context, a assignment, changes []incident.Cha
 	}
 	s := c.sender
 	result := s.sendNews(ctx, a.to.service, news{changes, a.survey.At, s.hooks.Load().Link, s.cfg.Self})
-	isRefused := orrery.CodeOf(result) == orrery.Invalid && changes[0].Told != nil
+	isRefused := check.CodeOf(result) == check.Invalid && changes[0].Told != nil
 	c.refusals.note(changes, isRefused, a.survey.At)
 	if err := c.observe(ctx, a.to, result); err != nil || isRefused {
 		return err
@@ -209,7 +210,7 @@ func (c *courier) observe(ctx context.Context, to subscriber, err error) error {
 	if err != nil || len(c.refusals.at) == 0 { // a refusal stays listed while its incident waits
 		c.sender.failures.observe(to.destination, err)
 	}
-	if orrery.CodeOf(err) == orrery.Invalid {
+	if check.CodeOf(err) == check.Invalid {
 		c.sender.cfg.Log.Warn("a receiver has refused an alert", "receiver", to.destination.receiver.name, "error", err)
 		return nil
 	}
@@ -269,7 +270,7 @@ func (s *Sender) ping(ctx context.Context, service Service) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	return s.exchange(ctx, service.receiver(), nil, func() (*http.Request, error) {
-		request, err := newRequest(ctx, service.withBearer(orrery.Webhook{URL: service.url}))
+		request, err := newRequest(ctx, service.withBearer(job.Webhook{URL: service.url}))
 		if err == nil {
 			request.Method = http.MethodGet // which every such service takes
 		}

@@ -12,9 +12,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/receiver"
 )
 
@@ -55,11 +57,11 @@ func (s *Sender) Receivers(ctx context.Context) ([]api.Receiver, error) {
 func (s *Sender) entries(ctx context.Context) ([]entry, error) {
 	hooks, err := s.currentHooks(ctx)
 	if err != nil {
-		return nil, orrery.Errorf(orrery.Unavailable, "%v", err)
+		return nil, check.Errorf(check.Unavailable, "%v", err)
 	}
 	scopes, err := s.scopes(ctx, "")
 	if err != nil {
-		return nil, orrery.Errorf(orrery.Unavailable, "%v", err)
+		return nil, check.Errorf(check.Unavailable, "%v", err)
 	}
 	all := append(s.entriesOf(ctx, hooks.Services), hooks.webhooksAndMail()...)
 	for _, name := range slices.Sorted(maps.Keys(scopes)) {
@@ -98,7 +100,7 @@ func (s *Sender) entryOf(ctx context.Context, i int, service Service) entry {
 
 // ScopeOfReceiver returns the scope in the name of a receiver, such as scope:shop:1, or "" if it has none.
 func ScopeOfReceiver(name string) string {
-	if parts := strings.Split(name, ":"); len(parts) == 3 && parts[0] == "scope" && orrery.CheckScopeName(parts[1]) == nil {
+	if parts := strings.Split(name, ":"); len(parts) == 3 && parts[0] == "scope" && access.CheckScopeName(parts[1]) == nil {
 		return parts[1]
 	}
 	return ""
@@ -128,7 +130,7 @@ func (h Hooks) mailEntry() entry {
 	return entry{r, Hooks{Mail: h.Mail}, fmt.Sprintf("%#v", h.Mail)}
 }
 
-func webhookEntry(name string, hook orrery.Webhook, alone Hooks) entry {
+func webhookEntry(name string, hook job.Webhook, alone Hooks) entry {
 	return entry{inConfiguration(name, receiver.Webhook, hook.Receiver()), alone, fmt.Sprint(hook)}
 }
 
@@ -139,14 +141,14 @@ func inConfiguration(name, service, host string) api.Receiver {
 // Test is [Try] for one of the [Sender.Receivers]. What goes wrong with the receiver is in
 // the result; a success ends its failures and its pause. Without the address to, mail goes to an owner for whom it fails, if
 // there is one. The error is NotFound for an unknown name.
-func (s *Sender) Test(ctx context.Context, name, to string, events orrery.News) (api.ReceiverTest, error) {
+func (s *Sender) Test(ctx context.Context, name, to string, events job.News) (api.ReceiverTest, error) {
 	entries, err := s.entries(ctx)
 	if err != nil {
 		return api.ReceiverTest{}, err
 	}
 	at := slices.IndexFunc(entries, func(e entry) bool { return e.Name == name })
 	if at < 0 {
-		return api.ReceiverTest{}, orrery.Errorf(orrery.NotFound, "no receiver %q: see orrery notify list", name)
+		return api.ReceiverTest{}, check.Errorf(check.NotFound, "no receiver %q: see orrery notify list", name)
 	}
 	e := entries[at]
 	result := api.ReceiverTest{Member: s.cfg.Self, Messages: events.String(), Error: e.Error}

@@ -10,10 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify/mailtest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/receiver"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -21,7 +22,7 @@ import (
 )
 
 // state answers a Sender's queries for an execution and its job.
-func state(job orrery.Job) func(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
+func state(job job.Job) func(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
 	return func(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 		response := &orrerypb.Response{Answer: &orrerypb.Answer{}}
 		switch {
@@ -35,23 +36,23 @@ func state(job orrery.Job) func(context.Context, *orrerypb.Request) (*orrerypb.R
 	}
 }
 
-func owned(by string) orrery.Job { return orrery.Job{Name: "backup", OwnerEmail: by} }
+func owned(by string) job.Job { return job.Job{Name: "backup", OwnerEmail: by} }
 
 // end returns a notification for the configured receivers.
-func end(id uint64, how orrery.Outcome) *orrerypb.Notification {
+func end(id uint64, how execution.Outcome) *orrerypb.Notification {
 	n, _ := failed("")
 	n.Id = id
 	n.Execution = 35 + id
 	n.Outcome = uint32(how)
-	if how == orrery.OutcomeSucceeded {
+	if how == execution.OutcomeSucceeded {
 		n.Reason = ""
 	}
 	return n
 }
 
 // recovered returns the first success after a problem.
-func recovered(id uint64, event orrery.News) *orrerypb.Notification {
-	n := end(id, orrery.OutcomeSucceeded)
+func recovered(id uint64, event job.News) *orrerypb.Notification {
+	n := end(id, execution.OutcomeSucceeded)
 	n.Recovers = uint32(event)
 	return n
 }
@@ -67,7 +68,7 @@ func withOthers(m message, lines ...string) message {
 }
 
 // mailer returns an office that sends mail through a server.
-func mailer(t *testing.T, server *mailtest.Server, m Mail, job orrery.Job) *harness {
+func mailer(t *testing.T, server *mailtest.Server, m Mail, job job.Job) *harness {
 	m.Host = server.Host
 	m.Port = server.Port
 	m.From = "Jobs <jobs@example.org>"
@@ -95,7 +96,7 @@ func TestTheOwnerIsMailed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			server := mailtest.New(t, test.server)
 			h := mailer(t, server, test.mail, owned("ann@example.org, Bob <bob@example.org>"))
-			if done := h.notify(end(7, orrery.OutcomeFailed)); done.Err != "" || len(server.Letters()) != 2 {
+			if done := h.notify(end(7, execution.OutcomeFailed)); done.Err != "" || len(server.Letters()) != 2 {
 				t.Fatalf("%+v, received %v", done, server.Letters())
 			}
 			l := server.Letters()[0]
@@ -136,14 +137,14 @@ func TestEditedJobIsExplainedAsItWas(t *testing.T) {
 			for _, view := range response.GetJobs() {
 				view.Record.Version = 2
 				if r.GetGetJob().GetFormer() {
-					view.Former = []*orrerypb.JobRecord{{Job: wire.FromJob(orrery.Job{Name: "backup"})}}
+					view.Former = []*orrerypb.JobRecord{{Job: wire.FromJob(job.Job{Name: "backup"})}}
 				}
 			}
 			return response, err
 		},
 	)
 	h.roots = server.Roots
-	if done := h.notify(end(7, orrery.OutcomeFailed)); done.Err != "" || len(server.Letters()) != 1 {
+	if done := h.notify(end(7, execution.OutcomeFailed)); done.Err != "" || len(server.Letters()) != 1 {
 		t.Fatalf("%+v, received %v", done, server.Letters())
 	}
 	if text := server.Letters()[0].Text; !strings.Contains(text, "Attempt 2 of 2 failed on m2") {
@@ -155,7 +156,7 @@ func TestEditedJobIsExplainedAsItWas(t *testing.T) {
 func TestJobNameCannotInjectHeaders(t *testing.T) {
 	server := mailtest.New(t, mailtest.Options{})
 	h := mailer(t, server, Mail{SubjectPrefix: "a\r\nX-Evil: 1\r\n"}, owned("ann@example.org"))
-	n := end(7, orrery.OutcomeFailed)
+	n := end(7, execution.OutcomeFailed)
 	n.Job = "näme\r\nBcc: evil@example.org\r\n\r\n.\r\nQUIT"
 	if done := h.notify(n); done.Err != "" || len(server.Letters()) != 1 {
 		t.Fatalf("%+v, received %v", done, server.Letters())
@@ -166,7 +167,7 @@ func TestJobNameCannotInjectHeaders(t *testing.T) {
 		t.Errorf("received %+v", l)
 	}
 	h = mailer(t, server, Mail{}, owned("ann@example.org\r\nBcc: evil@example.org"))
-	done := h.notify(end(8, orrery.OutcomeFailed))
+	done := h.notify(end(8, execution.OutcomeFailed))
 	if !done.Final || !strings.Contains(done.Err, "expected email addresses") {
 		t.Errorf("an address of two lines: %+v", done)
 	}
@@ -194,7 +195,7 @@ func TestMailServersThatFail(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			server := mailtest.New(t, test.server)
 			h := mailer(t, server, Mail{Username: "jobs", Password: "s3cret"}, owned("ann@example.org"))
-			done := h.notify(end(7, orrery.OutcomeFailed))
+			done := h.notify(end(7, execution.OutcomeFailed))
 			if !strings.Contains(done.Err, test.want) || done.Final != test.final {
 				t.Errorf("%+v, want %q, final %t", done, test.want, test.final)
 			}
@@ -206,7 +207,7 @@ func TestMailServersThatFail(t *testing.T) {
 	gone := Mail{Host: "127.0.0.1", Port: 1}
 	_, gone.Port = hostPort(t, networktest.Address(t))
 	h := open(t, Hooks{Mail: gone}, state(owned("ann@example.org")))
-	if done := h.notify(end(7, orrery.OutcomeFailed)); done.Final || !strings.Contains(done.Err, "refused") {
+	if done := h.notify(end(7, execution.OutcomeFailed)); done.Final || !strings.Contains(done.Err, "refused") {
 		t.Errorf("one that is away: %+v", done)
 	}
 }
@@ -242,11 +243,11 @@ func TestASummaryNamesEveryJob(t *testing.T) {
 	h := mailer(t, server, Mail{}, owned("ann@example.org"))
 	var others []*orrerypb.Notification
 	for id := range uint64(98) {
-		others = append(others, end(id+2, orrery.OutcomeFailed))
+		others = append(others, end(id+2, execution.OutcomeFailed))
 	}
 	others[97].Job = "payroll"
-	h.notify(end(1, orrery.OutcomeFailed), others...)
-	h.notify(end(1, orrery.OutcomeFailed), recovered(2, orrery.NewsFailure), end(3, orrery.OutcomeFailed))
+	h.notify(end(1, execution.OutcomeFailed), others...)
+	h.notify(end(1, execution.OutcomeFailed), recovered(2, job.NewsFailure), end(3, execution.OutcomeFailed))
 	letters := server.Letters()
 	if len(letters) != 2 || letters[0].Subject != "Failed backup and 98 more, execution report" ||
 		!strings.Contains(letters[0].Text, "Also affected:\nbackup failed on m2, execution 37") ||
@@ -300,7 +301,7 @@ func TestServiceFormats(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			url, got := listen(t, nil)
 			h := open(t, Hooks{Services: services(t, fmt.Sprintf(test.line, url)), Link: "https://o"}, state(owned("")))
-			for i, n := range []*orrerypb.Notification{end(7, orrery.OutcomeFailed), recovered(8, orrery.NewsFailure)} {
+			for i, n := range []*orrerypb.Notification{end(7, execution.OutcomeFailed), recovered(8, job.NewsFailure)} {
 				if done := h.notify(n); done.Err != "" || len(got()) != i+1 {
 					t.Fatalf("%+v, received %v", done, got())
 				}
@@ -327,9 +328,9 @@ func TestWhichServicesGetWhichEvents(t *testing.T) {
 	})
 	hooks := Hooks{Services: services(t, "slack "+url+"/slack", "healthchecks "+url+"/hc", "healthchecks "+url+"/none")}
 	h := open(t, hooks, state(owned("")))
-	start := end(7, orrery.OutcomeNone)
+	start := end(7, execution.OutcomeNone)
 	start.Kind = "before"
-	for _, n := range []*orrerypb.Notification{start, end(8, orrery.OutcomeSucceeded)} {
+	for _, n := range []*orrerypb.Notification{start, end(8, execution.OutcomeSucceeded)} {
 		if done := h.notify(n); done.Err != "" {
 			t.Errorf("%+v", done)
 		}
@@ -343,7 +344,7 @@ func TestWhichServicesGetWhichEvents(t *testing.T) {
 	if !slices.Equal(paths, want) {
 		t.Errorf("notified %q, want %q", paths, want)
 	}
-	if wants := hooks.Wants(); !wants.Before || wants.After != orrery.NotifyEndsAll {
+	if wants := hooks.Wants(); !wants.Before || wants.After != job.NotifyEndsAll {
 		t.Errorf("the cluster is asked for %+v", wants)
 	}
 }
@@ -352,11 +353,11 @@ func TestWhichServicesGetWhichEvents(t *testing.T) {
 func TestRoutes(t *testing.T) {
 	mail := Mail{Host: "mail.test"}
 	hooks := Hooks{
-		After: orrery.Webhook{URL: "http://h/s3cret"}, Mail: mail,
+		After: job.Webhook{URL: "http://h/s3cret"}, Mail: mail,
 		Services: services(t, "ntfy http://h/s3cret", "ntfy http://h/s3cret2", "healthchecks http://h/s3cret"),
 	}
 	h := open(t, hooks, state(owned("s3cret@example.org, ann@example.org")))
-	n := end(7, orrery.OutcomeFailed)
+	n := end(7, execution.OutcomeFailed)
 	before := h.routes(n)
 	ids := map[string]bool{}
 	for _, route := range before {
@@ -379,9 +380,9 @@ func TestRoutes(t *testing.T) {
 // No service is sent more than it accepts, however long the texts are.
 func TestMessagesKeepToTheLimits(t *testing.T) {
 	long := report{
-		Notice: orrery.Notice{JobName: strings.Repeat("n", 250), Output: strings.Repeat("<ü>\n", 3000)},
+		Notice: job.Notice{JobName: strings.Repeat("n", 250), Output: strings.Repeat("<ü>\n", 3000)},
 		why:    strings.Repeat("why ", 500),
-		event:  orrery.NewsFailure,
+		event:  job.NewsFailure,
 	}
 	var others []string
 	for range 100 {
@@ -439,10 +440,10 @@ func TestTry(t *testing.T) {
 		}
 	})
 	hooks := Hooks{
-		After: orrery.Webhook{URL: url + "/after"}, Mail: Mail{Host: server.Host, Port: server.Port},
+		After: job.Webhook{URL: url + "/after"}, Mail: Mail{Host: server.Host, Port: server.Port},
 		Services: services(t, "slack "+url+"/gone", "healthchecks "+url+"/hc"),
 	}
-	tried := Try(t.Context(), network.System(), hooks, "here", "me@example.org", orrery.NewsFailure)
+	tried := Try(t.Context(), network.System(), hooks, "here", "me@example.org", job.NewsFailure)
 	var failed []string
 	for _, one := range tried {
 		if one.Err != nil {
@@ -465,9 +466,9 @@ func TestTry(t *testing.T) {
 
 // Missed and slow runs are reported in the format of each service that distinguishes alerts.
 func TestServicesGetMissedAndSlow(t *testing.T) {
-	missed, slow := end(7, orrery.OutcomeNone), end(8, orrery.OutcomeNone)
+	missed, slow := end(7, execution.OutcomeNone), end(8, execution.OutcomeNone)
 	missed.Kind = store.NotificationMissed
-	missed.Reason = string(orrery.ReasonMisfire)
+	missed.Reason = string(execution.ReasonMisfire)
 	slow.Kind = store.NotificationSlow
 	slow.Reason = ""
 	slow.Record = &orrerypb.ExecutionRecord{
@@ -485,7 +486,7 @@ func TestServicesGetMissedAndSlow(t *testing.T) {
 		t.Run(line, func(t *testing.T) {
 			url, got := listen(t, nil)
 			h := open(t, Hooks{Services: services(t, fmt.Sprintf(line, url))}, state(owned("")))
-			for i, n := range []*orrerypb.Notification{missed, slow, recovered(9, orrery.NewsMissed|orrery.NewsSlow)} {
+			for i, n := range []*orrerypb.Notification{missed, slow, recovered(9, job.NewsMissed|job.NewsSlow)} {
 				if done := h.notify(n); done.Err != "" || len(got()) != i+1 {
 					t.Fatalf("%+v, received %v", done, got())
 				}
@@ -502,16 +503,16 @@ func TestServicesGetMissedAndSlow(t *testing.T) {
 func TestAudienceOfJobWithNotifyWhen(t *testing.T) {
 	url, got := listen(t, nil)
 	hooks := Hooks{
-		After:    orrery.Webhook{URL: url + "/hook"},
+		After:    job.Webhook{URL: url + "/hook"},
 		Services: services(t, "ntfy "+url+"/ntfy", "cronitor "+url+"/cronitor"),
 	}
 	h := open(t, hooks, state(owned("")))
-	for audience, want := range map[orrery.Audience][]string{
-		orrery.AudienceAll:      {"/cronitor/backup", "/hook", "/ntfy"},
-		orrery.AudienceRegular:  {"/cronitor/backup", "/hook"},
-		orrery.AudienceWatchers: {"/cronitor/backup"},
+	for audience, want := range map[job.Audience][]string{
+		job.AudienceAll:      {"/cronitor/backup", "/hook", "/ntfy"},
+		job.AudienceRegular:  {"/cronitor/backup", "/hook"},
+		job.AudienceWatchers: {"/cronitor/backup"},
 	} {
-		n, before := end(20+uint64(audience), orrery.OutcomeFailed), len(got())
+		n, before := end(20+uint64(audience), execution.OutcomeFailed), len(got())
 		n.Audience = uint32(audience)
 		n.Reason = fmt.Sprint(audience)
 		if done := h.notify(n); done.Err != "" {
@@ -531,27 +532,27 @@ func TestAudienceOfJobWithNotifyWhen(t *testing.T) {
 // A missed run names the members that it needs, but never claims that none is alive, which the sender
 // does not know.
 func TestMissedRunNamesRequiredTags(t *testing.T) {
-	n := &orrerypb.Notification{Kind: store.NotificationMissed, Reason: string(orrery.ReasonUnplaced)}
+	n := &orrerypb.Notification{Kind: store.NotificationMissed, Reason: string(execution.ReasonUnplaced)}
 	waits := &orrerypb.ExecutionRecord{Ready: true, Reason: n.Reason}
-	skipped := &orrerypb.ExecutionRecord{State: uint32(orrery.StateClosed), Reason: n.Reason}
+	skipped := &orrerypb.ExecutionRecord{State: uint32(execution.StateClosed), Reason: n.Reason}
 	const stillWaits = " It has not been skipped, and starts when it has a member."
 	for want, tags := range map[string]map[string]string{
 		"No member was up and had a free slot in time.":                          nil,
 		"No member with disk=fast, role=web was up and had a free slot in time.": {"role": "web:2", "disk": "fast"},
 	} {
-		if got := whyMissed(n, waits, orrery.Job{Tags: tags}); got != want+stillWaits {
+		if got := whyMissed(n, waits, job.Job{Tags: tags}); got != want+stillWaits {
 			t.Errorf("%v: %q, want %q", tags, got, want+stillWaits)
 		}
-		if got := whyMissed(n, skipped, orrery.Job{Tags: tags}); got != want {
+		if got := whyMissed(n, skipped, job.Job{Tags: tags}); got != want {
 			t.Errorf("%v, skipped: %q, want %q", tags, got, want)
 		}
 	}
 	late := &orrerypb.ExecutionRecord{
-		State:   uint32(orrery.StateClosed),
-		Outcome: uint32(orrery.OutcomeFailed),
-		Reason:  string(orrery.ReasonStartDeadline),
+		State:   uint32(execution.StateClosed),
+		Outcome: uint32(execution.OutcomeFailed),
+		Reason:  string(execution.ReasonStartDeadline),
 	}
-	if got := whyOf(late, orrery.Job{}); got == "" || strings.Contains(got, "alive") {
+	if got := whyOf(late, job.Job{}); got == "" || strings.Contains(got, "alive") {
 		t.Errorf("too late to start: %q", got)
 	}
 }

@@ -10,11 +10,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/incident"
 	"github.com/orrery-scheduler/orrery/internal/attention"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -36,13 +37,13 @@ const (
 
 // exampleEvents are the events for which there are examples. The recovery comes last and resolves
 // the alerts raised by the others.
-var exampleEvents = []orrery.News{
-	orrery.NewsFailure, orrery.NewsMissed, orrery.NewsSlow, orrery.NewsLate, orrery.NewsRecovery,
+var exampleEvents = []job.News{
+	job.NewsFailure, job.NewsMissed, job.NewsSlow, job.NewsLate, job.NewsRecovery,
 }
 
 // Try sends examples to one receiver after another: the given events, or a start and a success to services
 // that monitor jobs. Mail goes to the address to, or to the sender if it is "".
-func Try(ctx context.Context, net network.Network, hooks Hooks, self, to string, events orrery.News) []Tried {
+func Try(ctx context.Context, net network.Network, hooks Hooks, self, to string, events job.News) []Tried {
 	s := newTrial(net, hooks, self)
 	defer s.Close()
 	return s.try(ctx, to, events, true)
@@ -54,7 +55,7 @@ func newTrial(net network.Network, hooks Hooks, self string) *Sender {
 		Self: self, Network: net, Hooks: hooks, Log: slog.New(slog.DiscardHandler),
 		Ask: func(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
 			// An example has none.
-			return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.NotFound)}}, nil
+			return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(check.NotFound)}}, nil
 		},
 	})
 	s.isTrial = true
@@ -62,7 +63,7 @@ func newTrial(net network.Network, hooks Hooks, self string) *Sender {
 }
 
 // try is [Try]. Without withOwners, the mail server only serves the service mail.
-func (s *Sender) try(ctx context.Context, to string, events orrery.News, withOwners bool) []Tried {
+func (s *Sender) try(ctx context.Context, to string, events job.News, withOwners bool) []Tried {
 	hooks, self := s.hooks.Load(), s.cfg.Self
 	var all []Tried
 	try := func(
@@ -127,7 +128,7 @@ func (s *Sender) try(ctx context.Context, to string, events orrery.News, withOwn
 		}
 		of, examples := events.String(), ofEvents
 		if service.kind.pings { // a failure would raise an alert that must be resolved manually
-			of, examples = "a start and a success", []*orrerypb.Notification{start, example(orrery.NewsRecovery, self)}
+			of, examples = "a start and a success", []*orrerypb.Notification{start, example(job.NewsRecovery, self)}
 		}
 		try(
 			service.Name+" "+service.host(),
@@ -143,26 +144,26 @@ func (s *Sender) try(ctx context.Context, to string, events orrery.News, withOwn
 }
 
 // example returns a notification as the leader would find it in the outbox.
-func example(event orrery.News, self string) *orrerypb.Notification {
+func example(event job.News, self string) *orrerypb.Notification {
 	now := time.Now().UnixNano()
 	n := &orrerypb.Notification{Kind: store.NotificationAfter, Job: TriedJob, AtNs: now}
 	result := &orrerypb.Result{Output: []byte(exampleOutput)}
 	switch event {
-	case orrery.NewsFailure:
-		n.Outcome = uint32(orrery.OutcomeFailed)
+	case job.NewsFailure:
+		n.Outcome = uint32(execution.OutcomeFailed)
 		n.Reason = "test"
-	case orrery.NewsRecovery:
-		n.Outcome = uint32(orrery.OutcomeSucceeded)
-		n.Recovers = uint32(problems &^ jobs.NewsStuck) // which has no example
-	case orrery.NewsMissed:
+	case job.NewsRecovery:
+		n.Outcome = uint32(execution.OutcomeSucceeded)
+		n.Recovers = uint32(problems &^ job.NewsStuck) // which has no example
+	case job.NewsMissed:
 		n.Kind = store.NotificationMissed
 		n.Reason = "test"
 		return n
-	case orrery.NewsLate:
+	case job.NewsLate:
 		n.Kind = store.NotificationLate
 		n.Forecast = &orrerypb.Forecast{ByNs: now, ExpectedNs: now + int64(time.Hour), Path: []string{TriedJob}}
 		return n
-	case orrery.NewsSlow:
+	case job.NewsSlow:
 		n.Kind = store.NotificationSlow
 	}
 	n.Record = &orrerypb.ExecutionRecord{
@@ -196,13 +197,13 @@ func (s *Sender) mailExample(r *report, to string) error {
 }
 
 // exampleKinds has the kind of an incident for each of the example events that is a problem.
-var exampleKinds = map[orrery.News]attention.Kind{
-	orrery.NewsFailure: attention.Failed, orrery.NewsMissed: attention.Missed,
-	orrery.NewsSlow: attention.Slow, orrery.NewsLate: attention.Late,
+var exampleKinds = map[job.News]attention.Kind{
+	job.NewsFailure: attention.Failed, job.NewsMissed: attention.Missed,
+	job.NewsSlow: attention.Slow, job.NewsLate: attention.Late,
 }
 
 // tryIncidents opens a made-up incident with the kinds of some events, and resolves it if they include the recovery.
-func (s *Sender) tryIncidents(ctx context.Context, service Service, events orrery.News) Tried {
+func (s *Sender) tryIncidents(ctx context.Context, service Service, events job.News) Tried {
 	tried := Tried{Receiver: service.Name + " " + service.host()}
 	if service.Name == heartbeatService {
 		tried.Of = "a heartbeat"
@@ -233,7 +234,7 @@ func (s *Sender) tryIncidents(ctx context.Context, service Service, events orrer
 	} else {
 		told.Kinds = slices.Sorted(maps.Values(exampleKinds)) // it ends whatever an earlier test has opened
 	}
-	if events&orrery.NewsRecovery != 0 {
+	if events&job.NewsRecovery != 0 {
 		ended := incident.Incident{Entry: incident.Entry{ID: one.ID, Job: one.Job}}
 		send("its end", incident.Change{Event: incident.Resolved, Incident: ended, Former: told})
 	}

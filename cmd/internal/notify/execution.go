@@ -5,12 +5,13 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -18,54 +19,54 @@ import (
 
 // noticeOf returns the template data for a notification. If record is nil, as it is no longer
 // kept, it uses the data in the notification.
-func noticeOf(n *orrerypb.Notification, record *orrerypb.ExecutionRecord, self string) orrery.Notice {
+func noticeOf(n *orrerypb.Notification, record *orrerypb.ExecutionRecord, self string) job.Notice {
 	if record == nil {
 		record = n.GetRecord()
 	}
-	outcome := orrery.Outcome(n.GetOutcome())
-	e := orrery.Notice{
+	outcome := execution.Outcome(n.GetOutcome())
+	e := job.Notice{
 		JobName:       n.GetJob(),
 		ReportingNode: self,
-		Success:       outcome == orrery.OutcomeSucceeded,
+		Success:       outcome == execution.OutcomeSucceeded,
 		Kind:          kindOf(n),
 		News:          eventOf(n).String(),
 		Execution:     n.GetExecution(),
 		Outcome:       outcome.String(),
 		Reason:        n.GetReason(),
-		Cause:         orrery.CauseKind(record.GetCause()).String(),
+		Cause:         execution.CauseKind(record.GetCause()).String(),
 		Due:           wire.Time(record.GetDueNs()),
 		StartTime:     wire.Time(record.GetStartedNs()),
 	}
-	e.Date = orrery.Date(record.GetDate()).String()
+	e.Date = schedule.Date(record.GetDate()).String()
 	booked := record
 	if n.GetRecord().GetBooking() != "" { // also that of the run that it repairs or follows
 		booked = n.GetRecord()
 	}
 	e.Key = booked.GetBooking()
-	if orrery.IsFileKey(e.Key) {
+	if job.IsFileKey(e.Key) {
 		e.File = booked.GetSource()
 	}
 	if f := n.GetForecast(); f != nil {
-		e.Date = orrery.Date(f.GetDate()).String()
+		e.Date = schedule.Date(f.GetDate()).String()
 		e.Due = wire.Time(f.GetDueNs())
 		e.FinishBy = wire.Time(f.GetByNs())
 		e.ExpectedEnd = wire.Time(f.GetExpectedNs())
 		e.Path = strings.Join(f.GetPath(), " → ")
 		e.Culprit, _, _ = strings.Cut(e.Path, " ")
 	}
-	if outcome != orrery.OutcomeNone {
+	if outcome != execution.OutcomeNone {
 		e.FinishedAt = wire.Time(n.GetAtNs())
 	}
 	if slot := reportedSlot(record, n.GetOutcome()); slot != nil {
 		e.NodeName = slot.GetMember()
 		e.Attempt = int(slot.GetN())
-		if last := lastAttempt(slot); last != nil && outcome != orrery.OutcomeNone {
+		if last := lastAttempt(slot); last != nil && outcome != execution.OutcomeNone {
 			e.Output = string(last.GetResult().GetOutput())
 			e.ExitCode = int(last.GetResult().GetExitCode())
 		}
 	}
 	switch {
-	case outcome == orrery.OutcomeNone:
+	case outcome == execution.OutcomeNone:
 	case api.HasItems(record):
 		e.Members, e.Output = outcomesOfItems(record), outputOf(record, outcome)
 	case len(record.GetSlots()) > 1, record.GetAbsentCount() > 0:
@@ -82,10 +83,10 @@ func noticeOf(n *orrerypb.Notification, record *orrerypb.ExecutionRecord, self s
 
 // valuesOf returns the values of a notification's run, or nil. Without those that the state shows, as
 // the execution is no longer kept, it returns the given ones.
-func valuesOf(n *orrerypb.Notification, shown []*orrerypb.Value) *orrery.Values {
-	var all orrery.Values
+func valuesOf(n *orrerypb.Notification, shown []*orrerypb.Value) *job.Values {
+	var all job.Values
 	for _, v := range shown {
-		all = append(all, orrery.Value{Name: v.GetName(), Text: v.GetValue(), Secret: v.GetSecret()})
+		all = append(all, job.Value{Name: v.GetName(), Text: v.GetValue(), Secret: v.GetSecret()})
 	}
 	if all == nil {
 		all = wire.ToGiven(n.GetRecord().GetGiven()).List()
@@ -109,25 +110,25 @@ func kindOf(n *orrerypb.Notification) string {
 }
 
 // eventOf returns the event that a notification is about, or 0.
-func eventOf(n *orrerypb.Notification) orrery.News {
-	switch outcome := orrery.Outcome(n.GetOutcome()); {
+func eventOf(n *orrerypb.Notification) job.News {
+	switch outcome := execution.Outcome(n.GetOutcome()); {
 	case n.GetKind() == store.NotificationMissed:
-		return orrery.NewsMissed
+		return job.NewsMissed
 	case n.GetKind() == store.NotificationSlow:
-		return orrery.NewsSlow
+		return job.NewsSlow
 	case n.GetKind() == attention.EventStuck:
-		return jobs.NewsStuck
+		return job.NewsStuck
 	case n.GetKind() == store.NotificationLate:
-		return orrery.NewsLate
-	case outcome == orrery.OutcomeFailed || outcome == orrery.OutcomeLost:
-		return orrery.NewsFailure
+		return job.NewsLate
+	case outcome == execution.OutcomeFailed || outcome == execution.OutcomeLost:
+		return job.NewsFailure
 	case n.GetRecovers() != 0:
-		return orrery.NewsRecovery
+		return job.NewsRecovery
 	}
 	return 0
 }
 
-const problems = orrery.NewsFailure | orrery.NewsMissed | orrery.NewsSlow | orrery.NewsLate | jobs.NewsStuck
+const problems = job.NewsFailure | job.NewsMissed | job.NewsSlow | job.NewsLate | job.NewsStuck
 
 // reportedSlot returns the slot to report: the first with the outcome of the execution.
 func reportedSlot(record *orrerypb.ExecutionRecord, outcome uint32) *orrerypb.SlotRecord {
@@ -144,7 +145,7 @@ func reportedSlot(record *orrerypb.ExecutionRecord, outcome uint32) *orrerypb.Sl
 }
 
 // dkronReport formats the same fields as Dkron, in the same order.
-func dkronReport(e orrery.Notice, record *orrerypb.ExecutionRecord) string {
+func dkronReport(e job.Notice, record *orrerypb.ExecutionRecord) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Executed: %s\nReporting node: %s\nStart time: %s\nEnd time: %s\nSuccess: %t\nNode: %s\nOutput: %s\nExecution group: %d\n",
 		e.JobName, e.ReportingNode, e.StartTime, e.FinishedAt, e.Success, e.NodeName, e.Output, e.Execution)
@@ -158,7 +159,7 @@ func dkronReport(e orrery.Notice, record *orrerypb.ExecutionRecord) string {
 		}
 		fmt.Fprintf(&b, "\t[Node]: %s [Start]: %s [End]: %s [Success]: %t\n",
 			slot.GetMember(), wire.Time(last.GetAssignedNs()), wire.Time(last.GetEndedNs()),
-			slot.GetOutcome() == uint32(orrery.OutcomeSucceeded))
+			slot.GetOutcome() == uint32(execution.OutcomeSucceeded))
 	}
 	return b.String()
 }
@@ -168,14 +169,14 @@ const maxMembersNamed = 50
 
 // outcomePhrases are the outcomes of a member's part, the worst first.
 var outcomePhrases = []struct {
-	outcome orrery.Outcome
+	outcome execution.Outcome
 	words   string
 }{
-	{orrery.OutcomeFailed, "failed on "},
-	{orrery.OutcomeLost, "was lost on "},
-	{orrery.OutcomeCancelled, "was cancelled on "},
-	{orrery.OutcomeSkipped, "did not start on "},
-	{orrery.OutcomeSucceeded, "succeeded on "},
+	{execution.OutcomeFailed, "failed on "},
+	{execution.OutcomeLost, "was lost on "},
+	{execution.OutcomeCancelled, "was cancelled on "},
+	{execution.OutcomeSkipped, "did not start on "},
+	{execution.OutcomeSucceeded, "succeeded on "},
 }
 
 // outcomesByMember says how an execution ended on each of its members, such as "failed on m2 (exit
@@ -212,7 +213,7 @@ func outcomesOfItems(record *orrerypb.ExecutionRecord) string {
 	return p.Text
 }
 
-func withOutcome(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) (slots []*orrerypb.SlotRecord) {
+func withOutcome(record *orrerypb.ExecutionRecord, outcome execution.Outcome) (slots []*orrerypb.SlotRecord) {
 	for _, slot := range record.GetSlots() {
 		if slot.GetOutcome() == uint32(outcome) {
 			slots = append(slots, slot)
@@ -225,10 +226,10 @@ func withOutcome(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) (slot
 const maxPartsExplained = 4
 
 // countMembers says how many members or items share the execution's outcome, or "" if only one member does.
-func countMembers(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) string {
+func countMembers(record *orrerypb.ExecutionRecord, outcome execution.Outcome) string {
 	if api.HasItems(record) {
 		p := api.ProgressOf(record)
-		if p.Failed > 0 && outcome != orrery.OutcomeCancelled {
+		if p.Failed > 0 && outcome != execution.OutcomeCancelled {
 			return fmt.Sprintf("%d of %s", p.Failed, check.Plural(p.Total, p.Of))
 		}
 		return check.Plural(p.Total, p.Of)
@@ -246,14 +247,14 @@ func countMembers(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) stri
 // failureSuffix returns the reason for the failure of a part, in parentheses.
 func failureSuffix(slot *orrerypb.SlotRecord) string {
 	last := lastAttempt(slot)
-	switch reason := orrery.Reason(last.GetReason()); {
-	case orrery.Outcome(slot.GetOutcome()) != orrery.OutcomeFailed || last == nil:
+	switch reason := execution.Reason(last.GetReason()); {
+	case execution.Outcome(slot.GetOutcome()) != execution.OutcomeFailed || last == nil:
 		return ""
 	case api.CallEnding(last) != "":
 		return " (" + api.CallEnding(last) + ")"
 	case api.WrongResponse(last) != "":
 		return " (" + cmp.Or(api.HTTPStatus(last), "unexpected response") + ")"
-	case reason == orrery.ReasonExit || reason == "":
+	case reason == execution.ReasonExit || reason == "":
 		return fmt.Sprintf(" (exit code %d)", last.GetResult().GetExitCode())
 	default:
 		return " (" + strings.ReplaceAll(string(reason), "_", " ") + ")"
@@ -273,19 +274,19 @@ const maxOutputs = 16
 
 // outputOf returns the output of the parts that share the execution's outcome. If there are several,
 // each is headed by the name of its item or member.
-func outputOf(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) string {
+func outputOf(record *orrerypb.ExecutionRecord, outcome execution.Outcome) string {
 	return quoteParts(record, outcome, func(slot *orrerypb.SlotRecord) string {
 		return string(lastAttempt(slot).GetResult().GetOutput())
 	})
 }
 
 // excerptOf is outputOf with the excerpts of the parts, as in [explain.LastLines].
-func excerptOf(record *orrerypb.ExecutionRecord, outcome orrery.Outcome, job orrery.Job) string {
+func excerptOf(record *orrerypb.ExecutionRecord, outcome execution.Outcome, job job.Job) string {
 	return quoteParts(record, outcome, func(slot *orrerypb.SlotRecord) string { return explain.SlotLines(slot, job) })
 }
 
 func quoteParts(
-	record *orrerypb.ExecutionRecord, outcome orrery.Outcome, textOf func(*orrerypb.SlotRecord) string,
+	record *orrerypb.ExecutionRecord, outcome execution.Outcome, textOf func(*orrerypb.SlotRecord) string,
 ) string {
 	var names, outputs []string
 	for i, slot := range record.GetSlots() {

@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -16,7 +18,7 @@ var ended = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 
 // failed is an execution of two slots, of which the second failed.
 func failed(output string) (*orrerypb.Notification, *orrerypb.ExecutionRecord) {
-	slot := func(member string, outcome orrery.Outcome, output string) *orrerypb.SlotRecord {
+	slot := func(member string, outcome execution.Outcome, output string) *orrerypb.SlotRecord {
 		return &orrerypb.SlotRecord{
 			Member:  member,
 			N:       2,
@@ -28,7 +30,7 @@ func failed(output string) (*orrerypb.Notification, *orrerypb.ExecutionRecord) {
 				EndedNs:    ended.UnixNano(),
 				Outcome:    uint32(outcome),
 				Result: &orrerypb.Result{
-					Succeeded: outcome == orrery.OutcomeSucceeded,
+					Succeeded: outcome == execution.OutcomeSucceeded,
 					ExitCode:  3,
 					Output:    []byte(output),
 				},
@@ -41,17 +43,17 @@ func failed(output string) (*orrerypb.Notification, *orrerypb.ExecutionRecord) {
 		Job:       "backup",
 		Uid:       1,
 		Execution: 42,
-		Outcome:   uint32(orrery.OutcomeFailed),
+		Outcome:   uint32(execution.OutcomeFailed),
 		Reason:    "exit",
 		AtNs:      ended.UnixNano(),
 	}, &orrerypb.ExecutionRecord{
 		Id:        42,
 		JobName:   "backup",
 		StartedNs: ended.Add(-time.Minute).UnixNano(),
-		Outcome:   uint32(orrery.OutcomeFailed),
+		Outcome:   uint32(execution.OutcomeFailed),
 		Slots: []*orrerypb.SlotRecord{
-			slot("m1", orrery.OutcomeSucceeded, "fine"),
-			slot("m2", orrery.OutcomeFailed, output),
+			slot("m1", execution.OutcomeSucceeded, "fine"),
+			slot("m2", execution.OutcomeFailed, output),
 		},
 	}
 }
@@ -98,11 +100,11 @@ func TestFailureHasExitCode(t *testing.T) {
 	n, record := failed("")
 	record.Slots[1].Attempts[0].Result.ExitCode = 0
 	record.Slots[0].Attempts[0].Result.ExitCode = 0
-	n.Outcome = uint32(orrery.OutcomeSucceeded)
+	n.Outcome = uint32(execution.OutcomeSucceeded)
 	if e := noticeOf(n, record, "m3"); !e.Success || e.ExitCode != 0 {
 		t.Errorf("exit code of a success: %d", e.ExitCode)
 	}
-	n.Outcome = uint32(orrery.OutcomeFailed)
+	n.Outcome = uint32(execution.OutcomeFailed)
 	if e := noticeOf(n, record, "m3"); e.ExitCode != 255 {
 		t.Errorf("exit code of a timeout that exited with 0: %d", e.ExitCode)
 	}
@@ -126,8 +128,8 @@ func TestNoticeUsesEmbeddedRecord(t *testing.T) {
 // outcome. That also holds if the execution is gone from the history.
 func TestMessageCoversAllMembers(t *testing.T) {
 	n, record := failed("disk full")
-	for i, outcome := range []orrery.Outcome{
-		orrery.OutcomeFailed, orrery.OutcomeLost, orrery.OutcomeSucceeded, orrery.OutcomeFailed,
+	for i, outcome := range []execution.Outcome{
+		execution.OutcomeFailed, execution.OutcomeLost, execution.OutcomeSucceeded, execution.OutcomeFailed,
 	} {
 		member := fmt.Sprint("m", i+3)
 		record.Slots = append(record.Slots, &orrerypb.SlotRecord{
@@ -145,12 +147,12 @@ func TestMessageCoversAllMembers(t *testing.T) {
 	if want := "m2:\ndisk full\n\nm3:\nof m3\n\nm6:\nof m6"; e.Members != ends || e.Output != want {
 		t.Errorf("it ended: %s\nand wrote\n%s\nwant\n%s", e.Members, e.Output, want)
 	}
-	filled, err := orrery.Webhook{URL: "http://h"}.Fill(e)
+	filled, err := job.Webhook{URL: "http://h"}.Fill(e)
 	if err != nil || !strings.Contains(filled.Payload, `"members":"`+ends+`"`) {
 		t.Errorf("%s, %v", filled.Payload, err)
 	}
 	gone := func(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
-		return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.NotFound)}}, nil
+		return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(check.NotFound)}}, nil
 	}
 	n.Record = record
 	s := &Sender{cfg: Config{Ask: gone}}
@@ -163,26 +165,26 @@ func TestMessageCoversAllMembers(t *testing.T) {
 func TestEventOf(t *testing.T) {
 	for name, c := range map[string]struct {
 		kind     string
-		outcome  orrery.Outcome
-		recovers orrery.News
-		want     orrery.News
+		outcome  execution.Outcome
+		recovers job.News
+		want     job.News
 	}{
 		"a start":   {kind: store.NotificationBefore},
-		"a success": {outcome: orrery.OutcomeSucceeded},
+		"a success": {outcome: execution.OutcomeSucceeded},
 		"one after a failure": {
-			outcome:  orrery.OutcomeSucceeded,
-			recovers: orrery.NewsFailure,
-			want:     orrery.NewsRecovery,
+			outcome:  execution.OutcomeSucceeded,
+			recovers: job.NewsFailure,
+			want:     job.NewsRecovery,
 		},
-		"a failure":          {outcome: orrery.OutcomeFailed, want: orrery.NewsFailure},
-		"a loss":             {outcome: orrery.OutcomeLost, want: orrery.NewsFailure},
-		"what was cancelled": {outcome: orrery.OutcomeCancelled},
+		"a failure":          {outcome: execution.OutcomeFailed, want: job.NewsFailure},
+		"a loss":             {outcome: execution.OutcomeLost, want: job.NewsFailure},
+		"what was cancelled": {outcome: execution.OutcomeCancelled},
 		"what did not start": {
 			kind:    store.NotificationMissed,
-			outcome: orrery.OutcomeSkipped,
-			want:    orrery.NewsMissed,
+			outcome: execution.OutcomeSkipped,
+			want:    job.NewsMissed,
 		},
-		"what takes too long": {kind: store.NotificationSlow, want: orrery.NewsSlow},
+		"what takes too long": {kind: store.NotificationSlow, want: job.NewsSlow},
 	} {
 		got := eventOf(&orrerypb.Notification{Kind: c.kind, Outcome: uint32(c.outcome), Recovers: uint32(c.recovers)})
 		if got != c.want {
@@ -206,7 +208,7 @@ func TestKeysNameTheCluster(t *testing.T) {
 	url, got := listen(t, nil)
 	h := open(t, Hooks{}, nil)
 	h.cfg.Cluster = func() string { return "C1" }
-	done := h.post(orrery.Webhook{URL: url})
+	done := h.post(job.Webhook{URL: url})
 	if done.Err != "" || len(got()) != 1 || got()[0].header.Get("Idempotency-Key") != "C1-42-after" {
 		t.Errorf("%+v: received %+v", done, got())
 	}

@@ -10,9 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/incident"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -109,7 +110,7 @@ func (s *Sender) Lead(ctx context.Context, survey func() incident.Survey) error 
 		return to.job == 0 && to.address != "" && !receivers.hasMailbox(to.address)
 	})
 	receivers.addGone(known)
-	when := func(scope string) orrery.News { return scopes[scope].Notifies(hooks.Wants()).When }
+	when := func(scope string) job.News { return scopes[scope].Notifies(hooks.Wants()).When }
 	s.dispatchAll(s.leading, s.cfg.Leads, receivers, current, when, told)
 	return nil
 }
@@ -129,7 +130,7 @@ func (s *Sender) Follow(ctx context.Context, survey incident.Survey) error {
 	receivers := s.subscribers(ctx, hooks, nil)
 	receivers.isPartial = err != nil
 	receivers.addGone(known)
-	s.dispatchAll(s.following, func() bool { return true }, receivers, survey, func(string) orrery.News { return 0 }, s.withoutLeader)
+	s.dispatchAll(s.following, func() bool { return true }, receivers, survey, func(string) job.News { return 0 }, s.withoutLeader)
 	return err
 }
 
@@ -148,7 +149,7 @@ func (s *Sender) noteEvent(n *orrerypb.Notification) {
 
 // dispatchAll gives each receiver's courier its assignment. when is as in [incident.Audience].
 func (s *Sender) dispatchAll(
-	team couriers, isValid func() bool, receivers roster, survey incident.Survey, when func(string) orrery.News, told ledger,
+	team couriers, isValid func() bool, receivers roster, survey incident.Survey, when func(string) job.News, told ledger,
 ) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -208,7 +209,7 @@ func (r *roster) addGone(known []string) {
 
 // subscribers returns the services that get incidents: those of the cluster, and of some scopes. One whose secret cannot be
 // read is left out, and reported as failing.
-func (s *Sender) subscribers(ctx context.Context, hooks Hooks, scopes map[string]*orrery.Scope) roster {
+func (s *Sender) subscribers(ctx context.Context, hooks Hooks, scopes map[string]*access.Scope) roster {
 	r := roster{index: map[string]int{}}
 	add := func(scope string, services []Service, includes func(incident.Entry) bool) {
 		for i, service := range services {
@@ -243,7 +244,7 @@ func (s *Sender) subscribers(ctx context.Context, hooks Hooks, scopes map[string
 
 // servedScopes returns the scopes that have a receiver through which a failure reaches somebody. The incidents of all
 // others go to the cluster's receivers. healthchecks does not count, because it ignores the jobs that have no check.
-func (s *Sender) servedScopes(ctx context.Context, scopes map[string]*orrery.Scope) map[string]bool {
+func (s *Sender) servedScopes(ctx context.Context, scopes map[string]*access.Scope) map[string]bool {
 	isFailing := map[string]bool{}
 	for _, u := range s.Undelivered() {
 		isFailing[u.Receiver] = true
@@ -262,7 +263,7 @@ const mailboxPrefix = "mailbox/"
 
 // owners returns a receiver for each address that owns a job with an incident, or that the ledger knows. There are none
 // unless owners get incidents.
-func (h Hooks) owners(survey incident.Survey, known []string, scopes map[string]*orrery.Scope) (all []subscriber) {
+func (h Hooks) owners(survey incident.Survey, known []string, scopes map[string]*access.Scope) (all []subscriber) {
 	if !h.Mail.Incidents || h.Mail.Host == "" {
 		return nil
 	}

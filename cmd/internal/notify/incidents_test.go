@@ -13,10 +13,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify/mailtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/incident"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -184,7 +186,7 @@ func TestAReceiverThatWasDownHearsWhatHoldsNow(t *testing.T) {
 type brokenLedger struct{ *localLedger }
 
 func (brokenLedger) write(context.Context, *orrerypb.RecordTold) error {
-	return orrery.Errorf(orrery.Unavailable, "full")
+	return check.Errorf(check.Unavailable, "full")
 }
 
 func TestWhatCannotBeRecordedIsNotSentAgain(t *testing.T) {
@@ -241,7 +243,7 @@ func TestALongMessageKeepsTheEndOfItsOutput(t *testing.T) {
 func TestATestOfAMissingCheckFails(t *testing.T) {
 	url, _ := listen(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNotFound) })
 	h := leading(t, Hooks{Services: services(t, "healthchecks "+url)})
-	if result, err := h.Test(t.Context(), "config:1", "", orrery.NewsAll); err != nil || !strings.Contains(result.Error, "?create=1") {
+	if result, err := h.Test(t.Context(), "config:1", "", job.NewsAll); err != nil || !strings.Contains(result.Error, "?create=1") {
 		t.Errorf("got %+v, %v", result, err)
 	}
 }
@@ -273,7 +275,7 @@ func TestTheClusterHearsOfAScopeWhoseReceiversReachNobody(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			ops, got := listen(t, nil)
 			h := leading(t, Hooks{Services: services(t, "webhook-incidents "+ops)})
-			h.define(orrery.Scope{Name: "shop", Notify: c.notify})
+			h.define(access.Scope{Name: "shop", Notify: c.notify})
 			all := []incident.Entry{failureInScope("cart", "shop"), failureOf("older", -1)} // the newest is sent first
 			h.surveyUntil("the job without a scope", hasGot(got, "job:older"), all...)
 			if c.want {
@@ -292,7 +294,7 @@ func TestAMailboxThatIsOwnerAndReceiverGetsEachIncidentOnce(t *testing.T) {
 		Services: services(t, "mail ops@example.org"),
 	})
 	chat, _ := listen(t, nil)
-	h.define(orrery.Scope{Name: "shop", Notify: []string{"slack-incidents " + chat}})
+	h.define(access.Scope{Name: "shop", Notify: []string{"slack-incidents " + chat}})
 	backup, cart := failureOf("backup", 0), failureInScope("cart", "shop") // only the owner gets cart
 	backup.Definition.OwnerEmail = "Ops@example.org"
 	cart.Definition.OwnerEmail = "ops@example.org"
@@ -325,7 +327,7 @@ func TestEveryMessageHasABodyBesidesItsTitle(t *testing.T) {
 
 func TestAnEndWithoutARepairSaysWhy(t *testing.T) {
 	silenced := failureOf("backup", 0)
-	silenced.Definition.Notify.On = orrery.NotifyNever
+	silenced.Definition.Notify.On = job.NotifyNever
 	for name, c := range map[string]struct {
 		before, after []incident.Entry
 		want          []string
@@ -385,10 +387,10 @@ func TestAReceiverThatStandsInFollowsAnIncidentToItsEnd(t *testing.T) {
 	ops, got := listen(t, nil)
 	team, _ := listen(t, nil)
 	h := leading(t, Hooks{Services: services(t, "webhook-incidents "+ops)})
-	h.define(orrery.Scope{Name: "shop", Notify: []string{"healthchecks " + team}})
+	h.define(access.Scope{Name: "shop", Notify: []string{"healthchecks " + team}})
 	cart := failureInScope("cart", "shop")
 	h.surveyUntil("the scope's job", hasGot(got, "job:cart"), cart, failureOf("other", 0))
-	h.define(orrery.Scope{Name: "shop", Notify: []string{"slack " + team}})
+	h.define(access.Scope{Name: "shop", Notify: []string{"slack " + team}})
 	h.surveyUntil("the end of another job", hasGot(got, `"resolved"`), cart)
 	h.surveyUntil("a later incident", hasGot(got, "job:later"), cart, failureOf("later", 0))
 	for _, body := range bodies(got) {

@@ -7,8 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify/mailtest"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -27,7 +29,7 @@ func late(id uint64) *orrerypb.Notification {
 		AtNs: ended.UnixNano(),
 		Forecast: &orrerypb.Forecast{
 			Job:        "backup",
-			Date:       int32(orrery.DateOf(by, time.UTC)),
+			Date:       int32(schedule.DateOf(by, time.UTC)),
 			ByNs:       by.UnixNano(),
 			ExpectedNs: by.Add(40 * time.Minute).UnixNano(),
 			Late:       true,
@@ -41,11 +43,11 @@ func late(id uint64) *orrerypb.Notification {
 func lateState(isLate *bool) func(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
 	return func(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 		if r.GetGetJob() == nil {
-			return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.NotFound)}}, nil
+			return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(check.NotFound)}}, nil
 		}
-		response, err := state(orrery.Job{Name: "backup", OwnerEmail: "ann@example.org", FinishBy: "07:00"})(ctx, r)
+		response, err := state(job.Job{Name: "backup", OwnerEmail: "ann@example.org", FinishBy: "07:00"})(ctx, r)
 		if *isLate {
-			response.Jobs[0].State = &orrerypb.JobState{Trouble: uint32(orrery.NewsLate), Late: late(0).GetForecast()}
+			response.Jobs[0].State = &orrerypb.JobState{Trouble: uint32(job.NewsLate), Late: late(0).GetForecast()}
 		}
 		return response, err
 	}
@@ -62,7 +64,7 @@ func TestServicesGetLateAndItsRecovery(t *testing.T) {
 			url, got := listen(t, nil)
 			isLate := true
 			h := open(t, Hooks{Services: services(t, fmt.Sprintf(line, url))}, lateState(&isLate))
-			for i, n := range []*orrerypb.Notification{late(7), recovered(8, orrery.NewsLate)} {
+			for i, n := range []*orrerypb.Notification{late(7), recovered(8, job.NewsLate)} {
 				isLate = n.Recovers == 0
 				if done := h.notify(n); done.Err != "" || len(got()) != i+1 {
 					t.Fatalf("%+v, received %v", done, got())
@@ -97,7 +99,7 @@ func TestLateIsMailed(t *testing.T) {
 // Receivers drop requests whose Idempotency-Key they know, and late has no execution to tell two apart.
 func TestLateWebhooksHaveTheirOwnKeys(t *testing.T) {
 	url, got := listen(t, nil)
-	hook := orrery.Webhook{
+	hook := job.Webhook{
 		URL:     url,
 		Payload: "{{.Kind}} {{.Date}} {{.FinishBy.Hour}} {{.ExpectedEnd.Minute}} {{.Culprit}} {{.Path}}",
 	}

@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
@@ -20,6 +19,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/message"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -176,7 +176,7 @@ func TestARefusalIsListedUnderEachLeaderUntilItIsCured(t *testing.T) {
 		"a delivery":                   {false, func(l *leader) { l.send("backup", false) }},
 		"a delivery to an own webhook": {true, func(l *leader) { l.send("backup", true) }},
 		"a test": {false, func(l *leader) {
-			_, _ = l.sender.Test(t.Context(), "config:webhook", "", orrery.NewsFailure)
+			_, _ = l.sender.Test(t.Context(), "config:webhook", "", job.NewsFailure)
 		}},
 		"another address":     {false, func(l *leader) { l.path = "/new"; l.failOver() }},
 		"another own webhook": {true, func(l *leader) { l.put("backup", "true", "new") }},

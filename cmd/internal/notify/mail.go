@@ -17,9 +17,9 @@ import (
 
 	gomail "github.com/wneessen/go-mail"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // Mail configures mail to the owners of jobs. Without a host none is sent.
@@ -73,9 +73,9 @@ func (m Mail) sender() string {
 
 // owners parses the addresses in owner_email. One without a domain gets the sender's.
 func (m Mail) owners(text string) ([]string, error) {
-	texts, err := orrery.MailAddresses(text)
+	texts, err := job.MailAddresses(text)
 	if err != nil {
-		return nil, orrery.Invalidf("owner_email %v", err)
+		return nil, check.Invalidf("owner_email %v", err)
 	}
 	var all []string
 	for _, text := range texts {
@@ -181,13 +181,13 @@ func (m Mail) subject(r *report, others int) string {
 		how = "Output"
 	case r.Success:
 		how = "Success"
-	case r.event == orrery.NewsMissed:
+	case r.event == job.NewsMissed:
 		how = "Missed"
-	case r.event == orrery.NewsSlow:
+	case r.event == job.NewsSlow:
 		how = "Slow"
-	case r.event == jobs.NewsStuck:
+	case r.event == job.NewsStuck:
 		how = "Stuck"
-	case r.event == orrery.NewsLate:
+	case r.event == job.NewsLate:
 		how = "Late"
 	}
 	subject := fmt.Sprintf("%s%s %s execution report", m.SubjectPrefix, how, r.JobName)
@@ -202,7 +202,7 @@ func (m Mail) text(r *report, text message) (string, error) {
 	if m.Payload == "" || r.asks() { // a template for ends would lack the link
 		return text.title + "\n\n" + text.body() + "\n", nil
 	}
-	filled, err := orrery.Webhook{Payload: m.Payload}.Fill(r.Notice)
+	filled, err := job.Webhook{Payload: m.Payload}.Fill(r.Notice)
 	if err != nil {
 		return "", fmt.Errorf("mail-%w", err)
 	}
@@ -316,7 +316,7 @@ func (m Mail) classify(ctx context.Context, err error) error {
 		return fmt.Errorf("%s offers no secure way to send the password: expected a server with STARTTLS, or port %d",
 			m.receiver(), portTLS)
 	case isRefused && refused.ErrorCode() >= 500:
-		return orrery.Invalidf("%s rejected the mail: %s", m.receiver(), oneLine(text, 300))
+		return check.Invalidf("%s rejected the mail: %s", m.receiver(), oneLine(text, 300))
 	}
 	return fmt.Errorf("%s: %s", m.receiver(), oneLine(text, 300))
 }

@@ -10,9 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify/mailtest"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -31,22 +33,22 @@ func TestMailPorts(t *testing.T) {
 
 func TestSubjectsAndTexts(t *testing.T) {
 	for want, s := range map[string]report{
-		"Success a execution report": {Notice: orrery.Notice{Success: true}},
-		"Failed a execution report":  {event: orrery.NewsFailure},
-		"Missed a execution report":  {event: orrery.NewsMissed},
-		"Slow a execution report":    {event: orrery.NewsSlow},
+		"Success a execution report": {Notice: job.Notice{Success: true}},
+		"Failed a execution report":  {event: job.NewsFailure},
+		"Missed a execution report":  {event: job.NewsMissed},
+		"Slow a execution report":    {event: job.NewsSlow},
 	} {
 		s.JobName = "a"
 		if (Mail{}).subject(&s, 0) != want {
 			t.Errorf("%q, want %q", Mail{}.subject(&s, 0), want)
 		}
 	}
-	s := report{Notice: orrery.Notice{JobName: "a"}}
+	s := report{Notice: job.Notice{JobName: "a"}}
 	text, err := (Mail{Payload: "{{.JobName}} ended"}).text(&s, withOthers(s.message(""), "b failed"))
 	if err != nil || text != "a ended\n\nAlso affected:\nb failed" {
 		t.Errorf("%q, %v", text, err)
 	}
-	many := strings.Repeat("ann@example.org,", orrery.MaxOwners-1)
+	many := strings.Repeat("ann@example.org,", job.MaxOwners-1)
 	for name, test := range map[string]struct {
 		mail  Mail
 		to    string
@@ -66,7 +68,7 @@ func TestSubjectsAndTexts(t *testing.T) {
 		}
 		if (err == nil) != (test.want == "") ||
 			(err != nil &&
-				(!strings.Contains(err.Error(), test.want) || (orrery.CodeOf(err) == orrery.Invalid) != test.final)) {
+				(!strings.Contains(err.Error(), test.want) || (check.CodeOf(err) == check.Invalid) != test.final)) {
 			t.Errorf("%s: %v, want %q, final %t", name, err, test.want, test.final)
 		}
 	}
@@ -77,7 +79,7 @@ func TestSubjectsAndTexts(t *testing.T) {
 func TestWhyMissed(t *testing.T) {
 	n := &orrerypb.Notification{
 		Kind:   store.NotificationMissed,
-		Reason: string(orrery.ReasonOverlap),
+		Reason: string(execution.ReasonOverlap),
 		Record: &orrerypb.ExecutionRecord{DueNs: ended.UnixNano(), Blocker: 5},
 	}
 	const why = "It was skipped because execution  of the job had not ended."
@@ -86,7 +88,7 @@ func TestWhyMissed(t *testing.T) {
 		ended.Add(time.Hour).UnixNano(): "It was due from 2026-01-02 03:04:05Z to 2026-01-02 04:04:05Z. " + why,
 	} {
 		n.Record.SkippedToNs = to
-		if got := whyMissed(n, n.Record, orrery.Job{}); got != want {
+		if got := whyMissed(n, n.Record, job.Job{}); got != want {
 			t.Errorf("%q\nwant %q", got, want)
 		}
 	}
@@ -103,7 +105,7 @@ func TestWhyMissed(t *testing.T) {
 // Links lead to the execution, or to the start page if there is none.
 func TestLinks(t *testing.T) {
 	for execution, want := range map[uint64]string{0: "https://o/", 7: "https://o/ui/#/executions/7"} {
-		s := report{Notice: orrery.Notice{Execution: execution}}
+		s := report{Notice: job.Notice{Execution: execution}}
 		if got := s.link("https://o/"); got != want || s.link("") != "" {
 			t.Errorf("%q, want %q", got, want)
 		}
@@ -136,9 +138,9 @@ func TestUnreadableStateIsRetried(t *testing.T) {
 			*orrerypb.Response
 			error
 		}{
-			"an error": {nil, orrery.Invalidf("broken")},
+			"an error": {nil, check.Invalidf("broken")},
 			"a refusal": {
-				&orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.Invalid), Text: "broken"}}, nil,
+				&orrerypb.Response{Answer: &orrerypb.Answer{Code: string(check.Invalid), Text: "broken"}}, nil,
 			},
 		} {
 			h := open(
@@ -151,14 +153,14 @@ func TestUnreadableStateIsRetried(t *testing.T) {
 					return whole(ctx, r)
 				},
 			)
-			done := h.notify(end(7, orrery.OutcomeFailed))
+			done := h.notify(end(7, execution.OutcomeFailed))
 			if done.Final || !strings.HasPrefix(done.Err, "read "+of) || !strings.HasSuffix(done.Err, "broken") {
 				t.Errorf("%s about the %s: %+v", name, of, done)
 			}
 		}
 	}
 	h := mailer(t, server, Mail{}, owned("ann@example.org"))
-	another := end(7, orrery.OutcomeFailed)
+	another := end(7, execution.OutcomeFailed)
 	another.Uid = 9 // of a job that had the name before
 	if done := h.notify(another); done.Err != "" || len(server.Letters()) != 0 {
 		t.Errorf("the owner of another job was notified: %+v, %v", done, server.Letters())
@@ -183,10 +185,10 @@ func TestTryAllEvents(t *testing.T) {
 	server := mailtest.New(t, mailtest.Options{})
 	url, got := listen(t, nil)
 	hooks := Hooks{
-		Before: orrery.Webhook{URL: url + "/before"},
+		Before: job.Webhook{URL: url + "/before"},
 		Mail:   Mail{Host: server.Host, Port: server.Port, From: "jobs@example.org"},
 	}
-	for _, tried := range Try(t.Context(), network.System(), hooks, "here", "", problems|orrery.NewsRecovery) {
+	for _, tried := range Try(t.Context(), network.System(), hooks, "here", "", problems|job.NewsRecovery) {
 		if tried.Err != nil {
 			t.Errorf("%+v", tried)
 		}
@@ -208,7 +210,7 @@ func TestOneRefusedAddress(t *testing.T) {
 		Answers: map[string]string{"RCPT eve@example.org": "550 5.1.1 no such user"},
 	})
 	h := mailer(t, server, Mail{}, owned("ann@example.org; eve@example.org, ops"))
-	if done := h.notify(end(7, orrery.OutcomeFailed)); !done.Final || !strings.Contains(done.Err, "no such user") {
+	if done := h.notify(end(7, execution.OutcomeFailed)); !done.Final || !strings.Contains(done.Err, "no such user") {
 		t.Errorf("%+v", done)
 	}
 	var to []string
@@ -230,7 +232,7 @@ func TestOneRefusedAddress(t *testing.T) {
 // The Notifier would try again, and so double a mail, if it waited less long than the Sender.
 func TestTheNotifierWaitsForASlowMailServer(t *testing.T) {
 	h := mailer(t, mailtest.New(t, mailtest.Options{}), Mail{}, owned("ann@example.org"))
-	routes := h.routes(end(7, orrery.OutcomeFailed))
+	routes := h.routes(end(7, execution.OutcomeFailed))
 	if len(routes) != 1 || routes[0].Timeout <= 2*mailTimeout+requestTimeout {
 		t.Errorf("%+v", routes)
 	}

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/incident"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 )
 
@@ -160,7 +160,7 @@ func (s Service) dedupKey(id string) string {
 
 // pagerDuty triggers or resolves one incident. An acknowledged one is resolved there: if it were only acknowledged, the end
 // of the acknowledgement could page nobody.
-func pagerDuty(s Service, n news) orrery.Webhook {
+func pagerDuty(s Service, n news) job.Webhook {
 	change := n.changes[0]
 	event := map[string]any{"routing_key": s.key, "dedup_key": s.dedupKey(change.Incident.ID), "event_action": "resolve"}
 	if change.Told == nil || change.Told.Acknowledged {
@@ -214,7 +214,7 @@ type incidentJSON struct {
 	Link     string    `json:"link,omitempty"`
 }
 
-func incidentWebhook(s Service, n news) orrery.Webhook {
+func incidentWebhook(s Service, n news) job.Webhook {
 	change := n.changes[0]
 	told, m := cmp.Or(change.Told, change.Former), n.describe(change)
 	return s.withBearer(payload(incidentJSON{

@@ -5,12 +5,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 func TestMessagesNameTheOriginOfARunThatIsGone(t *testing.T) {
-	n := example(orrery.NewsFailure, "m1")
+	n := example(job.NewsFailure, "m1")
 	n.Record.Booking = "file-" + strings.Repeat("0", 32)
 	n.Record.Source = "/in/<!here>\n.csv"
 	n.Record.Given = &orrerypb.Values{
@@ -21,17 +22,17 @@ func TestMessagesNameTheOriginOfARunThatIsGone(t *testing.T) {
 	r.Values = valuesOf(n, nil)
 	var chat struct{ Text string }
 	_ = json.Unmarshal([]byte(slack(Service{}, r.message("")).Payload), &chat)
-	want := "File: /in/&lt;!here&gt; .csv\nValues: pin=" + orrery.Redacted + `, who="a \"b\"\n"`
+	want := "File: /in/&lt;!here&gt; .csv\nValues: pin=" + option.Redacted + `, who="a \"b\"\n"`
 	if !strings.Contains(chat.Text, want) {
 		t.Errorf("got %q, want %q", chat.Text, want)
 	}
-	values := `{"pin":"` + orrery.Redacted + `","who":"a \"b\"\n"}`
+	values := `{"pin":"` + option.Redacted + `","who":"a \"b\"\n"}`
 	for template, want := range map[string]string{
 		"":                        `"values":` + values,
 		`{"v": {{json .Values}}}`: values,
 		`{"t": "{{.Values.who}}|{{.Values.none}}|{{.File}}"}`: `"a \"b\"\n||/in/<!here>\n.csv"`,
 	} {
-		got, err := (orrery.Webhook{Payload: template}).Fill(r.Notice)
+		got, err := (job.Webhook{Payload: template}).Fill(r.Notice)
 		if err != nil || !strings.Contains(got.Payload, want) {
 			t.Errorf("%s: got %s, %v; want %s", template, got.Payload, err, want)
 		}
@@ -39,7 +40,7 @@ func TestMessagesNameTheOriginOfARunThatIsGone(t *testing.T) {
 }
 
 func TestMessagesNameTheDate(t *testing.T) {
-	r := &report{Notice: orrery.Notice{JobName: "ledger", Outcome: "failed", Date: "2026-11-03"}}
+	r := &report{Notice: job.Notice{JobName: "ledger", Outcome: "failed", Date: "2026-11-03"}}
 	m := r.message("")
 	for _, text := range []string{slack(Service{}, m).Payload, m.body(), r.line()} {
 		if !strings.Contains(text, r.Date) {

@@ -3,9 +3,10 @@ package notify
 import (
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/resend/resendtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify/mailtest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -20,7 +21,7 @@ func TestAWebhookDoesNotTryEachIdleConnection(t *testing.T) {
 		for range resendtest.Crowd {
 			h.next()
 		}
-		done := h.post(orrery.Webhook{URL: s.URL + path})
+		done := h.post(job.Webhook{URL: s.URL + path})
 		if s.Dropped.Load() != dropped || (done.Err == "") != (path == "/stale") {
 			t.Errorf("%s: dropped %d times, want %d: %+v", path, s.Dropped.Load(), dropped, done)
 		}
@@ -33,7 +34,7 @@ func TestAWebhookDoesNotTryEachIdleConnection(t *testing.T) {
 func TestAnAcceptedMailIsDeliveredWhateverFollows(t *testing.T) {
 	server := mailtest.New(t, mailtest.Options{Answers: map[string]string{"RSET": "421 closing"}})
 	h := mailer(t, server, Mail{}, owned("ann@example.org"))
-	if done := h.notify(end(7, orrery.OutcomeFailed)); done.Err != "" || len(server.Letters()) != 1 {
+	if done := h.notify(end(7, execution.OutcomeFailed)); done.Err != "" || len(server.Letters()) != 1 {
 		t.Errorf("%d letters: %+v", len(server.Letters()), done)
 	}
 }

@@ -10,11 +10,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	routing "github.com/orrery-scheduler/orrery/internal/message"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -22,20 +23,20 @@ import (
 
 // report describes an execution for mail and services.
 type report struct {
-	orrery.Notice
-	suffix      string      // of its idempotency key
-	id          uint64      // of the notification
-	at          time.Time   // time of the event
-	event       orrery.News // 0: none
-	recovers    orrery.News // the problems that this success resolves
-	why         string      // the explanation, in sentences
-	member      string      // where it ran; "": nowhere
-	owner       string      // owner_email of its job; "": none, or the job is gone
-	always      bool        // the job reports everything
-	likeCron    bool        // the job has notify.output
-	isCut       bool        // the output of its only part lacks its beginning
-	memberCount string      // how many members share the outcome; "": only one
-	excerpt     string      // of the output, which explains a failure; "": none
+	job.Notice
+	suffix      string    // of its idempotency key
+	id          uint64    // of the notification
+	at          time.Time // time of the event
+	event       job.News  // 0: none
+	recovers    job.News  // the problems that this success resolves
+	why         string    // the explanation, in sentences
+	member      string    // where it ran; "": nowhere
+	owner       string    // owner_email of its job; "": none, or the job is gone
+	always      bool      // the job reports everything
+	likeCron    bool      // the job has notify.output
+	isCut       bool      // the output of its only part lacks its beginning
+	memberCount string    // how many members share the outcome; "": only one
+	excerpt     string    // of the output, which explains a failure; "": none
 }
 
 // where returns " on " and the member or members, or "" if they are unknown.
@@ -50,13 +51,13 @@ func (r *report) where() string {
 }
 
 // newReport returns a report without its explanation. view is nil if the job is gone.
-func newReport(n *orrerypb.Notification, notice orrery.Notice, view *orrerypb.JobView) *report {
-	job := view.GetRecord().GetJob()
+func newReport(n *orrerypb.Notification, notice job.Notice, view *orrerypb.JobView) *report {
+	j := view.GetRecord().GetJob()
 	return &report{
 		Notice: notice, id: n.GetId(), suffix: keySuffix(n), at: wire.Time(n.GetAtNs()),
-		event: eventOf(n), recovers: orrery.News(n.GetRecovers()), member: notice.NodeName,
-		owner: job.GetOwnerEmail(), always: orrery.NotifyOn(job.GetNotify().GetOn()) == orrery.NotifyAlways,
-		likeCron: job.GetNotify().GetOutput(),
+		event: eventOf(n), recovers: job.News(n.GetRecovers()), member: notice.NodeName,
+		owner: j.GetOwnerEmail(), always: job.NotifyOn(j.GetNotify().GetOn()) == job.NotifyAlways,
+		likeCron: j.GetNotify().GetOutput(),
 	}
 }
 
@@ -79,7 +80,7 @@ func (s *Sender) reportOf(ctx context.Context, n *orrerypb.Notification) (*repor
 	if err != nil {
 		return nil, err
 	}
-	var then orrery.Job // when the execution was created
+	var then job.Job // when the execution was created
 	if view != nil {
 		then = explain.JobThen(view, record)
 	}
@@ -89,13 +90,13 @@ func (s *Sender) reportOf(ctx context.Context, n *orrerypb.Notification) (*repor
 		return r, nil
 	}
 	switch r.event {
-	case orrery.NewsMissed:
+	case job.NewsMissed:
 		r.why = whyMissed(n, record, then)
-	case orrery.NewsSlow:
+	case job.NewsSlow:
 		r.why = whySlow(n.GetRecord().GetWatch())
-	case jobs.NewsStuck:
+	case job.NewsStuck:
 		r.why = explain.StuckAndCure(n.GetJob(), n.GetStuck(), r.at)
-	case orrery.NewsLate:
+	case job.NewsLate:
 		r.why = whyLate(r.Notice, n.GetForecast())
 	default:
 		r.why = whyOf(record, then)
@@ -103,8 +104,8 @@ func (s *Sender) reportOf(ctx context.Context, n *orrerypb.Notification) (*repor
 			r.why = "It " + r.Members + "."
 		}
 		r.isCut = len(record.GetSlots()) == 1 && lastAttempt(record.GetSlots()[0]).GetResult().GetTruncated()
-		r.memberCount = countMembers(record, orrery.Outcome(n.GetOutcome()))
-		r.excerpt = excerptOf(record, orrery.Outcome(n.GetOutcome()), then)
+		r.memberCount = countMembers(record, execution.Outcome(n.GetOutcome()))
+		r.excerpt = excerptOf(record, execution.Outcome(n.GetOutcome()), then)
 	}
 	return r, nil
 }
@@ -117,7 +118,7 @@ func (s *Sender) job(ctx context.Context, name string, uid uint64) (*orrerypb.Jo
 	if err != nil {
 		return nil, fmt.Errorf("read job %s: %s", name, err)
 	}
-	if answer := response.GetAnswer(); answer.GetCode() != "" && orrery.Code(answer.GetCode()) != orrery.NotFound {
+	if answer := response.GetAnswer(); answer.GetCode() != "" && check.Code(answer.GetCode()) != check.NotFound {
 		return nil, fmt.Errorf("read job %s: %s", name, answer.GetText())
 	}
 	if len(response.GetJobs()) != 1 || response.GetJobs()[0].GetRecord().GetUid() != uid {
@@ -127,7 +128,7 @@ func (s *Sender) job(ctx context.Context, name string, uid uint64) (*orrerypb.Jo
 }
 
 // whyMissed says when an execution was due that did not start, and why.
-func whyMissed(n *orrerypb.Notification, record *orrerypb.ExecutionRecord, job orrery.Job) string {
+func whyMissed(n *orrerypb.Notification, record *orrerypb.ExecutionRecord, job job.Job) string {
 	due, last := record.GetDueNs(), record.GetSkippedToNs()
 	text := ""
 	switch {
@@ -136,21 +137,21 @@ func whyMissed(n *orrerypb.Notification, record *orrerypb.ExecutionRecord, job o
 	case due != 0:
 		text = fmt.Sprintf("It was due at %s. ", formatTime(due))
 	}
-	if orrery.Reason(n.GetReason()) == orrery.ReasonUnplaced {
+	if execution.Reason(n.GetReason()) == execution.ReasonUnplaced {
 		text += whyUnplaced(job)
-		if record != n.GetRecord() && orrery.State(record.GetState()) != orrery.StateClosed {
+		if record != n.GetRecord() && execution.State(record.GetState()) != execution.StateClosed {
 			text += " It has not been skipped, and starts when it has a member."
 		}
 		return text
 	}
 	if record == n.GetRecord() { // the notification's copy predates the decision
-		record = &orrerypb.ExecutionRecord{Outcome: uint32(orrery.OutcomeSkipped), Reason: n.GetReason()}
+		record = &orrerypb.ExecutionRecord{Outcome: uint32(execution.OutcomeSkipped), Reason: n.GetReason()}
 	}
 	return text + explain.FromRecord(record, job).Text
 }
 
 // whyUnplaced says which members the job needs. Which are alive is not known here.
-func whyUnplaced(job orrery.Job) string {
+func whyUnplaced(job job.Job) string {
 	var tags []string
 	for _, name := range slices.Sorted(maps.Keys(job.Tags)) {
 		value, _, _ := strings.Cut(job.Tags[name], ":") // without the number of members
@@ -173,7 +174,7 @@ func whySlow(w *orrerypb.Watch) string {
 }
 
 // whyLate says when a job is expected to end, and what holds it up.
-func whyLate(n orrery.Notice, f *orrerypb.Forecast) string {
+func whyLate(n job.Notice, f *orrerypb.Forecast) string {
 	text := fmt.Sprintf("Its execution for %s has to end by %s, ", n.Date, formatTime(f.GetByNs()))
 	switch {
 	case f.GetExpectedNs() == 0:
@@ -194,7 +195,7 @@ func whyLate(n orrery.Notice, f *orrerypb.Forecast) string {
 }
 
 // whyOf explains how an execution ended, if its record still says.
-func whyOf(record *orrerypb.ExecutionRecord, job orrery.Job) string {
+func whyOf(record *orrerypb.ExecutionRecord, job job.Job) string {
 	noAttempts := func(slot *orrerypb.SlotRecord) bool { return len(slot.GetAttempts()) == 0 }
 	if record == nil || (!api.HasItems(record) && slices.ContainsFunc(record.GetSlots(), noAttempts)) {
 		return ""
@@ -223,7 +224,7 @@ func (r *report) cause() string {
 	if r.asks() {
 		return fmt.Sprint("question ", r.id)
 	}
-	if r.event == orrery.NewsFailure || r.event == 0 {
+	if r.event == job.NewsFailure || r.event == 0 {
 		return r.Outcome + " " + r.Reason
 	}
 	return r.News + " " + r.Reason
@@ -235,27 +236,27 @@ func (r *report) headline() string {
 	switch {
 	case r.asks():
 		return oneLine(r.JobName+" needs an approval", maxTitle)
-	case r.Reason == string(orrery.ReasonIncomplete):
+	case r.Reason == string(execution.ReasonIncomplete):
 		return oneLine(r.JobName+" is incomplete", maxTitle)
-	case r.Reason == string(orrery.ReasonRejected):
+	case r.Reason == string(execution.ReasonRejected):
 		how = "was rejected"
-	case r.event == orrery.NewsMissed && r.Reason == api.ReasonAway:
+	case r.event == job.NewsMissed && r.Reason == api.ReasonAway:
 		return oneLine(r.JobName+" has left members out", maxTitle)
-	case r.event == orrery.NewsMissed && r.Reason == string(orrery.ReasonReplaced):
+	case r.event == job.NewsMissed && r.Reason == string(execution.ReasonReplaced):
 		return oneLine(r.JobName+" was replaced before it had done its work", maxTitle)
-	case r.event == orrery.NewsMissed:
+	case r.event == job.NewsMissed:
 		return oneLine(r.JobName+" did not start", maxTitle)
-	case r.event == orrery.NewsSlow:
+	case r.event == job.NewsSlow:
 		how = "is slow"
-	case r.event == jobs.NewsStuck:
+	case r.event == job.NewsStuck:
 		how = "is stuck"
-	case r.event == orrery.NewsLate:
+	case r.event == job.NewsLate:
 		how = "will not finish in time"
-	case r.event == orrery.NewsRecovery && r.recovers != 0 && r.recovers&^(orrery.NewsSlow|orrery.NewsLate) == 0:
+	case r.event == job.NewsRecovery && r.recovers != 0 && r.recovers&^(job.NewsSlow|job.NewsLate) == 0:
 		how = "finished successfully"
-	case r.event == orrery.NewsRecovery:
+	case r.event == job.NewsRecovery:
 		how = "has recovered"
-	case r.Outcome == orrery.OutcomeLost.String(), r.Outcome == orrery.OutcomeCancelled.String():
+	case r.Outcome == execution.OutcomeLost.String(), r.Outcome == execution.OutcomeCancelled.String():
 		how = "was " + how
 	}
 	return oneLine(r.JobName+" "+how+r.where(), maxTitle)
@@ -263,7 +264,7 @@ func (r *report) headline() string {
 
 // line describes this execution in a message about several.
 func (r *report) line() string {
-	if r.event == orrery.NewsLate { // it has no execution
+	if r.event == job.NewsLate { // it has no execution
 		return oneLine(r.LateText(time.UTC), maxLine)
 	}
 	text := fmt.Sprintf("%s, execution %d", r.headline(), r.Execution)
@@ -274,7 +275,7 @@ func (r *report) line() string {
 		text += ", for " + r.Date
 	}
 	lines := strings.Split(cmp.Or(r.excerpt, strings.TrimSpace(plain(r.Output))), "\n")
-	if r.event == orrery.NewsFailure && lines[len(lines)-1] != "" {
+	if r.event == job.NewsFailure && lines[len(lines)-1] != "" {
 		text += ": " + lines[len(lines)-1]
 	}
 	return oneLine(text, maxLine)
@@ -299,7 +300,7 @@ const maxOrigin = 400
 // origin tells this execution from others of its job: by its date, its file or key, and its values.
 func (r *report) origin() string {
 	var lines []string
-	if r.Date != "" && r.event != orrery.NewsLate { // whyLate names it
+	if r.Date != "" && r.event != job.NewsLate { // whyLate names it
 		lines = append(lines, "Date: "+r.Date)
 	}
 	if r.File != "" {
@@ -337,7 +338,7 @@ func (r *report) ownOutput() string {
 }
 
 func (r *report) link(address string) string {
-	if address != "" && r.event == orrery.NewsLate {
+	if address != "" && r.event == job.NewsLate {
 		return strings.TrimRight(address, "/") + "/ui/#/jobs/" + url.PathEscape(r.JobName)
 	}
 	if address == "" || r.Execution == 0 {

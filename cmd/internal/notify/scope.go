@@ -6,7 +6,10 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -19,14 +22,14 @@ func ParseScopeServices(lines []string) ([]Service, error) { return parseService
 
 // secretName returns the name in secret://NAME, or "".
 func secretName(field string) string {
-	if name, ok := strings.CutPrefix(field, "secret://"); ok && orrery.CheckSecretName(name) == nil {
+	if name, ok := strings.CutPrefix(field, "secret://"); ok && option.CheckSecretName(name) == nil {
 		return name
 	}
 	return ""
 }
 
 // servicesOf returns the services for the jobs of a scope, which may be nil.
-func (h Hooks) servicesOf(scope *orrery.Scope) []Service {
+func (h Hooks) servicesOf(scope *access.Scope) []Service {
 	if scope == nil || len(scope.Notify) == 0 {
 		return h.Services
 	}
@@ -38,7 +41,7 @@ func (h Hooks) servicesOf(scope *orrery.Scope) []Service {
 }
 
 // scopeOf returns the definition of the scope that a notification belongs to, or nil.
-func (s *Sender) scopeOf(ctx context.Context, n *orrerypb.Notification) (*orrery.Scope, error) {
+func (s *Sender) scopeOf(ctx context.Context, n *orrerypb.Notification) (*access.Scope, error) {
 	name := n.GetScope()
 	if name == "" {
 		return nil, nil
@@ -48,8 +51,8 @@ func (s *Sender) scopeOf(ctx context.Context, n *orrerypb.Notification) (*orrery
 }
 
 // scopes returns the defined scopes by name: the given one, or all if that is "".
-func (s *Sender) scopes(ctx context.Context, only string) (map[string]*orrery.Scope, error) {
-	all := map[string]*orrery.Scope{}
+func (s *Sender) scopes(ctx context.Context, only string) (map[string]*access.Scope, error) {
+	all := map[string]*access.Scope{}
 	for after := ""; ; {
 		page, err := s.cfg.Ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_ListNamed{
 			ListNamed: &orrerypb.ListNamedRequest{Kind: wire.KindScope, Name: only, After: after},
@@ -57,7 +60,7 @@ func (s *Sender) scopes(ctx context.Context, only string) (map[string]*orrery.Sc
 		if err != nil {
 			return nil, fmt.Errorf("read the scopes: %s", err)
 		}
-		if answer := page.GetAnswer(); answer.GetCode() != "" && orrery.Code(answer.GetCode()) != orrery.NotFound {
+		if answer := page.GetAnswer(); answer.GetCode() != "" && check.Code(answer.GetCode()) != check.NotFound {
 			return nil, fmt.Errorf("read the scopes: %s", answer.GetText())
 		}
 		for _, view := range page.GetNamed() {
@@ -97,12 +100,12 @@ func (s *Sender) withSecrets(ctx context.Context, service Service) (_ Service, e
 }
 
 // secret returns the value of a secret, if any job of the scope could use it.
-func (s *Sender) secret(ctx context.Context, scope *orrery.Scope, name string) (string, error) {
+func (s *Sender) secret(ctx context.Context, scope *access.Scope, name string) (string, error) {
 	secret, err := s.sealed(ctx, name)
 	if err != nil {
 		return "", err
 	}
-	mayUse := secret != nil && !secret.Admin && orrery.MayUseSecret(scope.Name, scope, name, secret.Scope)
+	mayUse := secret != nil && !secret.Admin && access.MayUseSecret(scope.Name, scope, name, secret.Scope)
 	if !mayUse || s.cfg.OpenSecret == nil {
 		return "", fmt.Errorf("secret %q is not set for this scope, or is reserved for admins", name)
 	}
@@ -122,4 +125,4 @@ func (s *Sender) sealed(ctx context.Context, name string) (*orrerypb.SecretView,
 }
 
 // receiver identifies the service in errors, without revealing a secret.
-func (s Service) receiver() orrery.Webhook { return orrery.Webhook{URL: cmp.Or(s.alias, s.url)} }
+func (s Service) receiver() job.Webhook { return job.Webhook{URL: cmp.Or(s.alias, s.url)} }

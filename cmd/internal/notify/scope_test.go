@@ -6,20 +6,23 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify/mailtest"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // define adds a scope and secrets to the state of a Sender. Secrets are sealed as they are.
-func (h *harness) define(scope orrery.Scope, secrets ...*orrerypb.SecretView) {
+func (h *harness) define(scope access.Scope, secrets ...*orrerypb.SecretView) {
 	ask := h.cfg.Ask
 	h.cfg.OpenSecret = func(_ string, sealed []byte) (string, error) { return string(sealed), nil }
 	h.cfg.Ask = func(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 		switch named := r.GetListNamed(); {
 		case named != nil && named.GetName() != "" && named.GetName() != scope.Name:
-			return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.NotFound)}}, nil
+			return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(check.NotFound)}}, nil
 		case named != nil:
 			return &orrerypb.Response{
 				Named: []*orrerypb.NamedView{{Record: &orrerypb.NamedRecord{Named: wire.FromScope(scope)}}},
@@ -32,7 +35,7 @@ func (h *harness) define(scope orrery.Scope, secrets ...*orrerypb.SecretView) {
 }
 
 func failureIn(id uint64, scope string) *orrerypb.Notification {
-	n := end(id, orrery.OutcomeFailed)
+	n := end(id, execution.OutcomeFailed)
 	n.Scope = scope
 	return n
 }
@@ -47,7 +50,7 @@ func paths(all []received) (text string) {
 func TestAScopesServicesReplaceTheMembers(t *testing.T) {
 	url, got := listen(t, nil)
 	h := open(t, Hooks{Services: services(t, "slack "+url+"/ops")}, state(owned("")))
-	h.define(orrery.Scope{Name: "shop", Notify: []string{"slack " + url + "/shop"}})
+	h.define(access.Scope{Name: "shop", Notify: []string{"slack " + url + "/shop"}})
 	for i, scope := range []string{"shop", "only-a-label"} {
 		if done := h.notify(failureIn(uint64(i+1), scope)); done.Err != "" {
 			t.Fatal(done.Err)
@@ -87,7 +90,7 @@ func TestAScopeOnlyUsesItsSecrets(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			h, before := open(t, Hooks{}, state(owned(""))), len(got())
-			h.define(orrery.Scope{Name: "shop", Notify: []string{"slack secret://hook"}, Secrets: c.shared}, c.secret)
+			h.define(access.Scope{Name: "shop", Notify: []string{"slack secret://hook"}, Secrets: c.shared}, c.secret)
 			done := h.notify(failureIn(1, "shop"))
 			if result := done.Err + paths(got()[before:]); !strings.Contains(result, c.want) || done.Final {
 				t.Errorf("got %q, final: %v, want %q", result, done.Final, c.want)
@@ -100,7 +103,7 @@ func TestAScopesOwnerGetsTheMailOfJobsWithoutOne(t *testing.T) {
 	for owner, want := range map[string]string{"": "shop@example.org", "dev@example.org": "dev@example.org"} {
 		server := mailtest.New(t, mailtest.Options{})
 		h := mailer(t, server, Mail{}, owned(owner))
-		h.define(orrery.Scope{Name: "shop", OwnerEmail: "shop@example.org"})
+		h.define(access.Scope{Name: "shop", OwnerEmail: "shop@example.org"})
 		if done := h.notify(failureIn(1, "shop")); done.Err != "" {
 			t.Fatal(done.Err)
 		}
@@ -115,7 +118,7 @@ func TestAScopeGetsOnlyItsOwnIncidents(t *testing.T) {
 	ops, ofOps := listen(t, nil)
 	h := leading(t, Hooks{Services: services(t, "alertmanager "+ops)})
 	h.define(
-		orrery.Scope{Name: "shop", Notify: []string{"alertmanager " + shop + " secret://key"}},
+		access.Scope{Name: "shop", Notify: []string{"alertmanager " + shop + " secret://key"}},
 		&orrerypb.SecretView{Scope: "shop", Sealed: []byte("KEY")},
 	)
 	cart := failureOf("cart", 0)
@@ -136,8 +139,8 @@ func TestTheStateKnowsWhatAScopesServicesNeed(t *testing.T) {
 		if kind.name == mailService {
 			line = "mail ops@example.org"
 		}
-		scope := &orrery.Scope{Notify: []string{line}}
-		got, want := scope.Notifies(orrery.ClusterNotify{}), (Hooks{Services: services(t, line)}).Wants()
+		scope := &access.Scope{Notify: []string{line}}
+		got, want := scope.Notifies(job.ClusterNotify{}), (Hooks{Services: services(t, line)}).Wants()
 		if got != want {
 			t.Errorf("%s: %+v, want %+v", kind.name, got, want)
 		}

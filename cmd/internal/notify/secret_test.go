@@ -5,14 +5,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // postWithSecrets posts the webhook of a job whose secrets were sealed by a vault.
-func (h *harness) postWithSecrets(v *vault.Vault, hook orrery.Webhook, secrets map[string]string) (string, bool) {
+func (h *harness) postWithSecrets(v *vault.Vault, hook job.Webhook, secrets map[string]string) (string, bool) {
 	h.t.Helper()
 	n, _ := failed("")
 	n.Webhook = &orrerypb.Webhook{Url: hook.URL, Headers: hook.Headers, Payload: hook.Payload}
@@ -34,7 +34,7 @@ func TestWebhooksGetTheirSecrets(t *testing.T) {
 	h := open(t, Hooks{}, nil)
 	v := vault.New([]byte("key"))
 	h.cfg.OpenSecret = v.Open
-	err, _ := h.postWithSecrets(v, orrery.Webhook{
+	err, _ := h.postWithSecrets(v, job.Webhook{
 		URL:     `{{secret "hook"}}/x`,
 		Headers: map[string]string{"Authorization": `Bearer {{secret "api"}}`},
 		Payload: `{"k": "{{secret "api"}}"}`,
@@ -56,10 +56,10 @@ func TestSecretsOfWebhooksAreNotShown(t *testing.T) {
 	h := open(t, Hooks{}, nil)
 	v := vault.New([]byte("key"))
 	h.cfg.OpenSecret = v.Open
-	hook := orrery.Webhook{URL: "secret://hook"}
+	hook := job.Webhook{URL: "secret://hook"}
 	for name, test := range map[string]struct {
 		vault *vault.Vault
-		hook  orrery.Webhook
+		hook  job.Webhook
 		value string
 		want  string
 	}{
@@ -67,10 +67,10 @@ func TestSecretsOfWebhooksAreNotShown(t *testing.T) {
 		"unreachable":     {v, hook, gone + "/s3cret", "post to secret://hook: "},
 		"no address":      {v, hook, "s3cret", "post to secret://hook: "},
 		"another key":     {vault.New([]byte("other")), hook, url, "orrery secret set hook"},
-		"one that is not": {v, orrery.Webhook{URL: url, Payload: "secret://none"}, "", "orrery secret set none"},
+		"one that is not": {v, job.Webhook{URL: url, Payload: "secret://none"}, "", "orrery secret set none"},
 		"one for admins": {
 			v,
-			orrery.Webhook{URL: url, Payload: "secret://admins"},
+			job.Webhook{URL: url, Payload: "secret://admins"},
 			"",
 			`secret "admins" is restricted to jobs written by an admin`,
 		},

@@ -26,7 +26,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/cause"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
@@ -34,7 +33,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/tlssession"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/clusterid"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -60,37 +61,37 @@ const HeaderNotification = "X-Orrery-Notification"
 
 // Hooks are the receivers in the member's configuration, for the executions of all jobs.
 type Hooks struct {
-	Before, After orrery.Webhook
+	Before, After job.Webhook
 	OnlyFailure   bool // After only gets failures and losses
 	Mail          Mail
 	Services      []Service
-	When          orrery.News // events to notify about; 0: all but slow executions
-	Cluster       string      // name of the cluster in alerts; "": its id
-	Link          string      // public URL of the API, for links in messages; "": none
+	When          job.News // events to notify about; 0: all but slow executions
+	Cluster       string   // name of the cluster in alerts; "": its id
+	Link          string   // public URL of the API, for links in messages; "": none
 }
 
 // hasMailOrServices reports whether there are receivers other than webhooks.
 func (h Hooks) hasMailOrServices() bool { return h.Mail.Host != "" || len(h.Services) > 0 }
 
 // Wants returns what the cluster must put into the outbox while this member leads.
-func (h Hooks) Wants() orrery.ClusterNotify {
+func (h Hooks) Wants() job.ClusterNotify {
 	pings := slices.ContainsFunc(h.Services, func(s Service) bool { return s.kind.pings })
-	wants := orrery.ClusterNotify{Before: h.Before.URL != "" || pings, When: h.When}
+	wants := job.ClusterNotify{Before: h.Before.URL != "" || pings, When: h.When}
 	switch {
 	case h.hasMailOrServices(): // receivers of failures also get the recoveries
-		wants.After = orrery.NotifyEndsAll
+		wants.After = job.NotifyEndsAll
 	case h.After.URL == "":
 	case h.OnlyFailure:
-		wants.After = orrery.NotifyEndsFailure
+		wants.After = job.NotifyEndsFailure
 	default:
-		wants.After = orrery.NotifyEndsAll
+		wants.After = job.NotifyEndsAll
 	}
 	return wants
 }
 
 // CheckPayload checks a payload. The error has code Invalid. "" means the default summary and
 // is valid.
-func CheckPayload(text string) error { return orrery.CheckPayload("payload", text) }
+func CheckPayload(text string) error { return job.CheckPayload("payload", text) }
 
 // ParseHeaders parses headers in the form "Name: value". The error names the first invalid one,
 // without its value.
@@ -99,14 +100,14 @@ func ParseHeaders(lines []string) (map[string]string, error) {
 	for i, line := range lines {
 		name, value, ok := strings.Cut(line, ":")
 		if name = strings.TrimSpace(name); !ok || name == "" {
-			return nil, orrery.Invalidf(`header %d: expected "Name: value"`, i+1)
+			return nil, check.Invalidf(`header %d: expected "Name: value"`, i+1)
 		}
 		headers[name] = strings.TrimSpace(value)
-		only := orrery.Webhook{URL: "http://localhost", Headers: map[string]string{name: headers[name]}}
+		only := job.Webhook{URL: "http://localhost", Headers: map[string]string{name: headers[name]}}
 		if err := only.Validate(""); err != nil {
 			parts := check.PartsOf(err)
 			key := strings.TrimPrefix(parts.Field, ".headers")
-			return nil, orrery.Invalidf("header %d: %s%s%s", i+1, key, parts.Separator, parts.Complaint)
+			return nil, check.Invalidf("header %d: %s%s%s", i+1, key, parts.Separator, parts.Complaint)
 		}
 	}
 	return headers, nil
@@ -303,7 +304,7 @@ func (s *Sender) resultOf(n *orrerypb.Notification, err error) actors.NotifyDone
 		return done
 	}
 	done.Err = err.Error()
-	done.Final = orrery.CodeOf(err) == orrery.Invalid
+	done.Final = check.CodeOf(err) == check.Invalid
 	if retry, ok := errors.AsType[retryAfter](err); ok {
 		done.Wait = retry.delay()
 	}
@@ -314,7 +315,7 @@ func (s *Sender) resultOf(n *orrerypb.Notification, err error) actors.NotifyDone
 }
 
 // send makes the request for a notification.
-func (s *Sender) send(ctx context.Context, n *orrerypb.Notification, hook orrery.Webhook) error {
+func (s *Sender) send(ctx context.Context, n *orrerypb.Notification, hook job.Webhook) error {
 	return s.exchange(ctx, hook, nil, func() (*http.Request, error) { return s.request(ctx, n, hook) })
 }
 
@@ -337,7 +338,7 @@ func (s *Sender) post(ctx context.Context, service Service, r *report, m message
 // exchange makes a request. accepted, which may be nil, reports which other statuses count as success. An error with code
 // Invalid is final, and a [retryAfter] says when to try again. Errors only show the host of a URL, as the rest may be secret.
 func (s *Sender) exchange(
-	ctx context.Context, hook orrery.Webhook, accepted func(status int) bool, build func() (*http.Request, error),
+	ctx context.Context, hook job.Webhook, accepted func(status int) bool, build func() (*http.Request, error),
 ) error {
 	if err := s.holds.check(hook.URL); err != nil {
 		return err
@@ -363,7 +364,7 @@ func (s *Sender) exchange(
 	if err == nil || (accepted != nil && accepted(response.StatusCode)) {
 		return nil
 	}
-	if wait := network.RetryAfter(response); wait > 0 && orrery.CodeOf(err) != orrery.Invalid {
+	if wait := network.RetryAfter(response); wait > 0 && check.CodeOf(err) != check.Invalid {
 		return s.holds.begin(hook.URL, err, wait)
 	}
 	return err
@@ -376,7 +377,7 @@ func hash(text string) uint32 {
 	return h.Sum32()
 }
 
-func (s *Sender) request(ctx context.Context, n *orrerypb.Notification, hook orrery.Webhook) (*http.Request, error) {
+func (s *Sender) request(ctx context.Context, n *orrerypb.Notification, hook job.Webhook) (*http.Request, error) {
 	notice, _, err := s.notice(ctx, n)
 	if err != nil {
 		return nil, err
@@ -395,7 +396,7 @@ func (s *Sender) request(ctx context.Context, n *orrerypb.Notification, hook orr
 // keySuffix tells the notifications of one execution apart. An end that corrects a loss is no duplicate of it.
 func keySuffix(n *orrerypb.Notification) string {
 	if kindOf(n) == store.NotificationAfter && n.GetRecord().GetFormerOutcome() != 0 {
-		return kindOf(n) + "-" + orrery.Outcome(n.GetOutcome()).String()
+		return kindOf(n) + "-" + execution.Outcome(n.GetOutcome()).String()
 	}
 	if n.GetKind() == gate.NotificationAsked {
 		return kindOf(n) + "-" + n.GetRecord().GetApproval().GetDigest()
@@ -406,7 +407,7 @@ func keySuffix(n *orrerypb.Notification) string {
 // requestOf returns the request for the filled-in webhook of a notification. Its idempotency key
 // includes the cluster, since every cluster numbers its executions from 1.
 func (s *Sender) requestOf(
-	ctx context.Context, hook orrery.Webhook, id, execution uint64, kind string,
+	ctx context.Context, hook job.Webhook, id, execution uint64, kind string,
 ) (*http.Request, error) {
 	request, err := newRequest(ctx, hook)
 	if err == nil {
@@ -424,10 +425,10 @@ func (s *Sender) requestOf(
 }
 
 // newRequest returns the request for a filled-in webhook.
-func newRequest(ctx context.Context, hook orrery.Webhook) (*http.Request, error) {
+func newRequest(ctx context.Context, hook job.Webhook) (*http.Request, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, hook.URL, strings.NewReader(hook.Payload))
 	if err != nil {
-		return nil, orrery.Invalidf("invalid webhook URL")
+		return nil, check.Invalidf("invalid webhook URL")
 	}
 	header := request.Header
 	for key, value := range hook.Headers {
@@ -460,7 +461,7 @@ func (s *Sender) record(
 		return n.GetRecord(), response, nil
 	case len(response.GetExecutions()) == 1:
 		return response.GetExecutions()[0], response, nil
-	case orrery.Code(answer.GetCode()) == orrery.NotFound:
+	case check.Code(answer.GetCode()) == check.NotFound:
 		return nil, nil, nil
 	default:
 		return nil, nil, fmt.Errorf("read execution %d: %s", n.GetExecution(), answer.GetText())
@@ -470,7 +471,7 @@ func (s *Sender) record(
 // notice returns the template data for a notification, and its execution if that is still kept.
 func (s *Sender) notice(
 	ctx context.Context, n *orrerypb.Notification,
-) (orrery.Notice, *orrerypb.ExecutionRecord, error) {
+) (job.Notice, *orrerypb.ExecutionRecord, error) {
 	record, response, err := s.record(ctx, n)
 	notice := noticeOf(n, record, s.cfg.Self)
 	notice.Values = valuesOf(n, response.GetValues())
@@ -482,7 +483,7 @@ func (s *Sender) notice(
 
 // secrets decrypts the secrets in a webhook. Errors are never final, as secrets can be set
 // again.
-func (s *Sender) secrets(n *orrerypb.Notification, hook orrery.Webhook) (map[string]string, error) {
+func (s *Sender) secrets(n *orrerypb.Notification, hook job.Webhook) (map[string]string, error) {
 	opened := map[string]string{}
 	for _, name := range hook.SecretNames() {
 		sealed, isSet := n.GetSecrets()[name]
@@ -517,7 +518,7 @@ func statusError(name string, r *http.Response) error {
 		return fmt.Errorf("%s answered %s: only 307 and 308 to the same host are followed, up to %d times",
 			name, r.Status, maxRedirects)
 	case status < 500 && !isRetryable(status):
-		return orrery.Invalidf("%s answered %s", name, r.Status)
+		return check.Invalidf("%s answered %s", name, r.Status)
 	}
 	return fmt.Errorf("%s answered %s", name, r.Status)
 }

@@ -17,13 +17,15 @@ import (
 	"go.uber.org/goleak"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	routing "github.com/orrery-scheduler/orrery/internal/message"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -110,7 +112,7 @@ func (h *harness) notify(n *orrerypb.Notification, others ...*orrerypb.Notificat
 }
 
 // post sends a notification to a webhook and returns what is delivered.
-func (h *harness) post(hook orrery.Webhook) actors.NotifyDone {
+func (h *harness) post(hook job.Webhook) actors.NotifyDone {
 	h.t.Helper()
 	n, _ := failed("")
 	n.Webhook = &orrerypb.Webhook{Url: hook.URL, Headers: hook.Headers, Payload: hook.Payload}
@@ -152,7 +154,7 @@ func listen(t *testing.T, answer func(w http.ResponseWriter, r *http.Request)) (
 func TestJobWebhook(t *testing.T) {
 	url, got := listen(t, nil)
 	h := open(t, Hooks{}, nil)
-	done := h.post(orrery.Webhook{
+	done := h.post(job.Webhook{
 		URL: url + "/hook", Headers: map[string]string{"X-Token": "s3cret", "Host": "receiver.test"},
 		Payload: `{"text": "{{.JobName}}: {{.Output}}"}`,
 	})
@@ -177,8 +179,8 @@ func TestJobWebhook(t *testing.T) {
 func TestConfiguredWebhooks(t *testing.T) {
 	url, got := listen(t, nil)
 	hooks := Hooks{
-		Before: orrery.Webhook{URL: url + "/before", Payload: "x"},
-		After:  orrery.Webhook{URL: url + "/after", Payload: "x"},
+		Before: job.Webhook{URL: url + "/before", Payload: "x"},
+		After:  job.Webhook{URL: url + "/after", Payload: "x"},
 	}
 	h := open(t, hooks, nil)
 	notify := func(kind string) {
@@ -206,16 +208,16 @@ func TestConfiguredWebhooks(t *testing.T) {
 }
 
 func TestWants(t *testing.T) {
-	hook := orrery.Webhook{URL: "http://h"}
+	hook := job.Webhook{URL: "http://h"}
 	for name, test := range map[string]struct {
 		hooks Hooks
-		want  orrery.ClusterNotify
+		want  job.ClusterNotify
 	}{
-		"nothing": {Hooks{OnlyFailure: true}, orrery.ClusterNotify{}},
+		"nothing": {Hooks{OnlyFailure: true}, job.ClusterNotify{}},
 		"all": {
-			Hooks{Before: hook, After: hook}, orrery.ClusterNotify{Before: true, After: orrery.NotifyEndsAll},
+			Hooks{Before: hook, After: hook}, job.ClusterNotify{Before: true, After: job.NotifyEndsAll},
 		},
-		"only failures": {Hooks{After: hook, OnlyFailure: true}, orrery.ClusterNotify{After: orrery.NotifyEndsFailure}},
+		"only failures": {Hooks{After: hook, OnlyFailure: true}, job.ClusterNotify{After: job.NotifyEndsFailure}},
 	} {
 		if got := test.hooks.Wants(); got != test.want {
 			t.Errorf("%s: wants %+v, want %+v", name, got, test.want)
@@ -261,7 +263,7 @@ func TestRetryAfter(t *testing.T) {
 				w.WriteHeader(test.status)
 			}
 		})
-		h, busy := open(t, Hooks{}, nil), orrery.Webhook{URL: url + "/busy"}
+		h, busy := open(t, Hooks{}, nil), job.Webhook{URL: url + "/busy"}
 		h.post(busy)
 		done := h.post(busy)
 		isHeld := len(got()) == 1 && done.Wait == askAgainAfter && strings.Contains(done.Err, "asked for a pause until")
@@ -269,7 +271,7 @@ func TestRetryAfter(t *testing.T) {
 		if done.Err == "" || done.Final || isHeld != (test.pause > 0) || (left-test.pause).Abs() > timeout {
 			t.Errorf("%s: delivered %+v after %d requests, and %s are left", name, done, len(got()), left)
 		}
-		if done := h.post(orrery.Webhook{URL: url + "/other"}); done.Err != "" {
+		if done := h.post(job.Webhook{URL: url + "/other"}); done.Err != "" {
 			t.Errorf("%s: another address there: %+v", name, done)
 		}
 	}
@@ -285,10 +287,10 @@ func TestASuccessfulTestEndsAPause(t *testing.T) {
 	})
 	h := open(t, Hooks{Services: services(t, "webhook "+url)}, state(owned("")))
 	isBusy.Store(true)
-	h.notify(end(1, orrery.OutcomeFailed))
-	before := h.notify(end(1, orrery.OutcomeFailed))
-	result, err := h.Test(t.Context(), "config:1", "", orrery.NewsFailure)
-	if after := h.notify(end(1, orrery.OutcomeFailed)); before.Err == "" || err != nil || after.Err != "" {
+	h.notify(end(1, execution.OutcomeFailed))
+	before := h.notify(end(1, execution.OutcomeFailed))
+	result, err := h.Test(t.Context(), "config:1", "", job.NewsFailure)
+	if after := h.notify(end(1, execution.OutcomeFailed)); before.Err == "" || err != nil || after.Err != "" {
 		t.Errorf("%+v, then the test %+v, %v, then %+v", before, result, err, after)
 	}
 }
@@ -296,7 +298,7 @@ func TestASuccessfulTestEndsAPause(t *testing.T) {
 // A header value that ends with a newline is sent without it.
 func TestHeaderWithTrailingNewline(t *testing.T) {
 	url, got := listen(t, nil)
-	done := open(t, Hooks{}, nil).post(orrery.Webhook{
+	done := open(t, Hooks{}, nil).post(job.Webhook{
 		URL:     url + "/{{.ExitCode}}",
 		Headers: map[string]string{"Authorization": "Bearer x\n", "Title": "{{.JobName}} {{.Output}}"},
 	})
@@ -323,7 +325,7 @@ func TestStatusDecidesRetry(t *testing.T) {
 			w.Header().Set("Location", "/elsewhere")
 			w.WriteHeader(status)
 		})
-		done := open(t, Hooks{}, nil).post(orrery.Webhook{URL: url})
+		done := open(t, Hooks{}, nil).post(job.Webhook{URL: url})
 		if (done.Err != "") != want.err || done.Final != want.final || len(got()) != 1 {
 			t.Errorf("%d: delivered %+v after %d requests", status, done, len(got()))
 		}
@@ -344,16 +346,16 @@ func TestRedirects(t *testing.T) {
 		}
 	})
 	h := open(t, Hooks{}, nil)
-	done := h.post(orrery.Webhook{URL: url + "/moved", Payload: "x"})
+	done := h.post(job.Webhook{URL: url + "/moved", Payload: "x"})
 	if done.Err != "" || got()[1].path != "/here" || got()[1].body != "x" {
 		t.Errorf("to the same host: %+v, received %v", done, got())
 	}
-	if done := h.post(orrery.Webhook{URL: url + "/abroad"}); !strings.Contains(done.Err, "307") ||
+	if done := h.post(job.Webhook{URL: url + "/abroad"}); !strings.Contains(done.Err, "307") ||
 		len(gotOther()) != 0 {
 		t.Errorf("to another host, which must not see the headers: %+v", done)
 	}
 	before := len(got())
-	if done := h.post(orrery.Webhook{URL: url + "/round"}); done.Err == "" || len(got())-before != 1+maxRedirects {
+	if done := h.post(job.Webhook{URL: url + "/round"}); done.Err == "" || len(got())-before != 1+maxRedirects {
 		t.Errorf("in a circle: %+v after %d requests", done, len(got())-before)
 	}
 }
@@ -367,7 +369,7 @@ func TestSecretsAreNotShown(t *testing.T) {
 	gone := "http://" + networktest.Address(t)
 	h := open(t, Hooks{}, nil)
 	for _, base := range []string{url, gone} {
-		done := h.post(orrery.Webhook{
+		done := h.post(job.Webhook{
 			URL:     strings.Replace(base, "://", "://me:s3cret@", 1) + "/s3cret?key=s3cret",
 			Headers: map[string]string{"X-Token": "s3cret"},
 		})
@@ -386,7 +388,7 @@ func TestCertificatesAreVerified(t *testing.T) {
 	server.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
 	server.StartTLS()
 	t.Cleanup(server.Close)
-	done := open(t, Hooks{}, nil).post(orrery.Webhook{URL: server.URL})
+	done := open(t, Hooks{}, nil).post(job.Webhook{URL: server.URL})
 	if !strings.Contains(done.Err, "certificate") || done.Final {
 		t.Errorf("delivered %+v", done)
 	}
@@ -396,7 +398,7 @@ func TestAHangingReceiverTimesOut_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
 	url, _ := listen(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
-	done := open(t, Hooks{}, nil).post(orrery.Webhook{URL: url})
+	done := open(t, Hooks{}, nil).post(job.Webhook{URL: url})
 	if !strings.Contains(done.Err, "no answer within 8s") || done.Final {
 		t.Errorf("delivered %+v", done)
 	}
@@ -411,9 +413,9 @@ func TestStateErrors(t *testing.T) {
 				t.Errorf("asked %v", request)
 			}
 			return r, err
-		}).post(orrery.Webhook{URL: url, Payload: "{{.Outcome}} {{.Output}}"})
+		}).post(job.Webhook{URL: url, Payload: "{{.Outcome}} {{.Output}}"})
 	}
-	if done := answer(nil, orrery.Invalidf("no")); done.Err != "read execution 42: no" || done.Final {
+	if done := answer(nil, check.Invalidf("no")); done.Err != "read execution 42: no" || done.Final {
 		t.Errorf("an error: %+v", done)
 	}
 	done := answer(&orrerypb.Response{Answer: &orrerypb.Answer{Code: "unavailable", Text: "busy"}}, nil)
@@ -428,7 +430,7 @@ func TestStateErrors(t *testing.T) {
 
 func TestInvalidPayloadIsFinal(t *testing.T) {
 	url, got := listen(t, nil)
-	done := open(t, Hooks{}, nil).post(orrery.Webhook{URL: url, Payload: "{{.Rapport}}"})
+	done := open(t, Hooks{}, nil).post(job.Webhook{URL: url, Payload: "{{.Rapport}}"})
 	if !done.Final || len(got()) != 0 {
 		t.Errorf("delivered %+v after %d requests", done, len(got()))
 	}

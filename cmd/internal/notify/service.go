@@ -12,7 +12,9 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/receiver"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -26,7 +28,7 @@ type Service struct {
 
 	incidents bool // it gets incidents instead of events
 
-	scope *orrery.Scope // that defines it; nil: the member's configuration does
+	scope *access.Scope // that defines it; nil: the member's configuration does
 	alias string        // secret://NAME, if url came from there
 
 	stored receiver.ID // under which the cluster stores it; url and key are then still sealed
@@ -47,9 +49,9 @@ type serviceKind struct {
 
 	// These return the request to post, whose URL defaults to that of the service. A chat takes a message about events
 	// or incidents. Any other service has its own form for each of the two that it can get.
-	chat    func(s Service, m message) orrery.Webhook
-	ofEvent func(s Service, r *report, m message) orrery.Webhook
-	ofNews  func(s Service, n news) orrery.Webhook
+	chat    func(s Service, m message) job.Webhook
+	ofEvent func(s Service, r *report, m message) job.Webhook
+	ofNews  func(s Service, n news) job.Webhook
 }
 
 // The services that take no such request.
@@ -125,13 +127,13 @@ func ParseServices(lines []string) ([]Service, error) { return parseServices(lin
 
 func parseServices(lines []string, secrets bool) ([]Service, error) {
 	if len(lines) > receiver.Max {
-		return nil, orrery.Invalidf("%d services: expected at most %d", len(lines), receiver.Max)
+		return nil, check.Invalidf("%d services: expected at most %d", len(lines), receiver.Max)
 	}
 	var all []Service
 	for i, line := range lines {
 		s, err := parseService(strings.Fields(line), secrets)
 		if err != nil {
-			return nil, orrery.Invalidf("%d: %v", i+1, err)
+			return nil, check.Invalidf("%d: %v", i+1, err)
 		}
 		all = append(all, s)
 	}
@@ -191,7 +193,7 @@ func (s Service) host() string {
 }
 
 // hook returns the filled-in request for a report.
-func (s Service) hook(r *report, m message) orrery.Webhook {
+func (s Service) hook(r *report, m message) job.Webhook {
 	if s.kind.chat != nil {
 		return s.complete(s.kind.chat(s, m))
 	}
@@ -199,7 +201,7 @@ func (s Service) hook(r *report, m message) orrery.Webhook {
 }
 
 // hookOfNews returns the filled-in request for changes of incidents.
-func (s Service) hookOfNews(n news) orrery.Webhook {
+func (s Service) hookOfNews(n news) job.Webhook {
 	if s.kind.chat != nil {
 		return s.complete(s.kind.chat(s, n.message()))
 	}
@@ -207,7 +209,7 @@ func (s Service) hookOfNews(n news) orrery.Webhook {
 }
 
 // withBearer adds the service's key to a request, if it has one.
-func (s Service) withBearer(h orrery.Webhook) orrery.Webhook {
+func (s Service) withBearer(h job.Webhook) job.Webhook {
 	if s.key == "" {
 		return h
 	}
@@ -219,7 +221,7 @@ func (s Service) withBearer(h orrery.Webhook) orrery.Webhook {
 }
 
 // complete gives a request the service's URL and the type JSON, unless it has its own.
-func (s Service) complete(h orrery.Webhook) orrery.Webhook {
+func (s Service) complete(h job.Webhook) job.Webhook {
 	h.URL = cmp.Or(h.URL, s.url)
 	if h.Headers == nil {
 		h.Headers = map[string]string{}
@@ -236,17 +238,17 @@ func (s Service) accepts(status int) bool {
 	return s.Name == "healthchecks" && status == http.StatusNotFound
 }
 
-func payload(value any) orrery.Webhook {
+func payload(value any) job.Webhook {
 	text, err := json.Marshal(value)
 	if err != nil {
 		panic("notify: " + err.Error()) // strings and numbers can always be encoded
 	}
-	return orrery.Webhook{Payload: string(text)}
+	return job.Webhook{Payload: string(text)}
 }
 
 // webhook posts the summary that other webhooks get without a payload.
-func webhook(s Service, r *report, _ message) orrery.Webhook {
-	h, err := orrery.Webhook{}.Fill(r.Notice)
+func webhook(s Service, r *report, _ message) job.Webhook {
+	h, err := job.Webhook{}.Fill(r.Notice)
 	if err != nil {
 		panic("notify: " + err.Error()) // there is no template that could fail
 	}
@@ -266,7 +268,7 @@ func (s Service) at(parts ...string) *url.URL {
 }
 
 // healthchecks notifies the check whose slug is the name of the job.
-func healthchecks(s Service, r *report, m message) orrery.Webhook {
+func healthchecks(s Service, r *report, m message) job.Webhook {
 	parts := []string{slug(r.JobName)}
 	switch {
 	case r.Kind == store.NotificationBefore:
@@ -279,7 +281,7 @@ func healthchecks(s Service, r *report, m message) orrery.Webhook {
 	// Distinguishes overlapping runs.
 	query.Set("rid", fmt.Sprintf("%08x-0000-4000-8000-%012x", uint32(r.Execution>>48), r.Execution&(1<<48-1)))
 	u.RawQuery = query.Encode()
-	h := orrery.Webhook{URL: u.String(), Headers: map[string]string{"Content-Type": "text/plain; charset=utf-8"}}
+	h := job.Webhook{URL: u.String(), Headers: map[string]string{"Content-Type": "text/plain; charset=utf-8"}}
 	if r.Kind != store.NotificationBefore {
 		h.Payload = m.body()
 	}
@@ -305,7 +307,7 @@ func slug(name string) string {
 
 // cronitor notifies the monitor whose key is the name of the job; Cronitor creates it if
 // necessary.
-func cronitor(s Service, r *report, m message) orrery.Webhook {
+func cronitor(s Service, r *report, m message) job.Webhook {
 	u := s.at(r.JobName)
 	query := u.Query()
 	query.Set("series", strconv.FormatUint(r.Execution, 10))
@@ -323,5 +325,5 @@ func cronitor(s Service, r *report, m message) orrery.Webhook {
 		query.Set("host", r.member)
 	}
 	u.RawQuery = query.Encode()
-	return orrery.Webhook{URL: u.String()}
+	return job.Webhook{URL: u.String()}
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	gomail "github.com/wneessen/go-mail"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/incident"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -26,25 +26,25 @@ var update = flag.Bool("update", false, "rewrite what services are sent, in test
 func TestServiceRequests_golden(t *testing.T) {
 	const path = "testdata/services.txt"
 	stories := []report{
-		{Notice: orrery.Notice{Kind: store.NotificationBefore, Outcome: "none"}},
-		{Notice: orrery.Notice{Outcome: "succeeded", Success: true}, always: true},
+		{Notice: job.Notice{Kind: store.NotificationBefore, Outcome: "none"}},
+		{Notice: job.Notice{Outcome: "succeeded", Success: true}, always: true},
 		{
-			Notice: orrery.Notice{Outcome: "failed", ExitCode: 3, Output: "disk <full>\n"},
-			event:  orrery.NewsFailure,
+			Notice: job.Notice{Outcome: "failed", ExitCode: 3, Output: "disk <full>\n"},
+			event:  job.NewsFailure,
 			why:    "Attempt 1 of 1 failed.",
 		},
-		{Notice: orrery.Notice{Outcome: "lost", ExitCode: 255}, event: orrery.NewsFailure, why: "m2 was silent."},
-		{Notice: orrery.Notice{Outcome: "skipped"}, event: orrery.NewsMissed, why: "No member was available."},
-		{Notice: orrery.Notice{Outcome: "none"}, event: orrery.NewsSlow, why: "It is still running."},
+		{Notice: job.Notice{Outcome: "lost", ExitCode: 255}, event: job.NewsFailure, why: "m2 was silent."},
+		{Notice: job.Notice{Outcome: "skipped"}, event: job.NewsMissed, why: "No member was available."},
+		{Notice: job.Notice{Outcome: "none"}, event: job.NewsSlow, why: "It is still running."},
 		{
-			Notice:   orrery.Notice{Outcome: "succeeded", Success: true},
-			event:    orrery.NewsRecovery,
-			recovers: orrery.NewsFailure | orrery.NewsMissed,
+			Notice:   job.Notice{Outcome: "succeeded", Success: true},
+			event:    job.NewsRecovery,
+			recovers: job.NewsFailure | job.NewsMissed,
 		},
 		{
-			Notice:   orrery.Notice{Outcome: "succeeded", Success: true},
-			event:    orrery.NewsRecovery,
-			recovers: orrery.NewsSlow,
+			Notice:   job.Notice{Outcome: "succeeded", Success: true},
+			event:    job.NewsRecovery,
+			recovers: job.NewsSlow,
 		},
 	}
 	var got strings.Builder
@@ -87,7 +87,7 @@ func TestServiceRequests_golden(t *testing.T) {
 	}
 }
 
-func printRequest(to io.Writer, about string, h orrery.Webhook) {
+func printRequest(to io.Writer, about string, h job.Webhook) {
 	fmt.Fprintf(to, "%s\n%s\n", about, h.URL)
 	for _, name := range slices.Sorted(maps.Keys(h.Headers)) {
 		fmt.Fprintf(to, "%s: %s\n", name, h.Headers[name])
@@ -128,12 +128,12 @@ func TestOwnOutput(t *testing.T) {
 		"cwd \"/x\": no such file or directory\n":   "cwd \"/x\": no such file or directory",
 		"a\nexit status 3; output:\nnot our line\n": "a\nexit status 3; output:\nnot our line",
 	} {
-		s := report{Notice: orrery.Notice{Outcome: "failed", ExitCode: 3, Output: output}, event: orrery.NewsFailure}
+		s := report{Notice: job.Notice{Outcome: "failed", ExitCode: 3, Output: output}, event: job.NewsFailure}
 		if got := s.message("").output; got != want {
 			t.Errorf("%q: quotes %q, want %q", output, got, want)
 		}
 	}
-	s := report{Notice: orrery.Notice{Success: true, Output: "exit status 0; output:\nx"}}
+	s := report{Notice: job.Notice{Success: true, Output: "exit status 0; output:\nx"}}
 	if got := s.message("").output; got != s.Output {
 		t.Errorf("a success quotes %q", got)
 	}

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/receiver"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -28,13 +28,13 @@ func SecretOf(a api.ReceiverAddress) (service, value string, _ error) {
 	isInvisible := func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }
 	switch {
 	case kind == nil:
-		return "", "", orrery.Invalidf("service: expected one of %s", strings.Join(ServiceNames(), ", "))
+		return "", "", check.Invalidf("service: expected one of %s", strings.Join(ServiceNames(), ", "))
 	case len(url+key) > maxAddress:
-		return "", "", orrery.Invalidf("the URL and the key have %d bytes: expected at most %d", len(url+key), maxAddress)
+		return "", "", check.Invalidf("the URL and the key have %d bytes: expected at most %d", len(url+key), maxAddress)
 	case strings.ContainsFunc(url+key, isInvisible):
-		return "", "", orrery.Invalidf("the URL or the key contains a space or an invisible character")
+		return "", "", check.Invalidf("the URL or the key contains a space or an invisible character")
 	case a.Service != mailService && !isHTTP(cmp.Or(url, kind.preset)):
-		return "", "", orrery.Invalidf("url: expected one that begins with http:// or https:// and names a host")
+		return "", "", check.Invalidf("url: expected one that begins with http:// or https:// and names a host")
 	}
 	service = a.Service
 	if a.Incidents && (kind.takesEvents() || service == heartbeatService) {
@@ -42,7 +42,7 @@ func SecretOf(a api.ReceiverAddress) (service, value string, _ error) {
 	}
 	value = strings.TrimSpace(cmp.Or(url, kind.preset) + " " + key)
 	if _, err := parseService(strings.Fields(service+" "+value), false); err != nil {
-		return "", "", orrery.Invalidf("%v", err)
+		return "", "", check.Invalidf("%v", err)
 	}
 	return service, value, nil
 }

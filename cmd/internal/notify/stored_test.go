@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -26,7 +27,7 @@ func TestOnlyTheClustersAdminsMakeReceivers(t *testing.T) {
 		secret := storedWebhook(url + "/ops")
 		secret.Admin, secret.Scope = c.admin, c.scope
 		h := open(t, Hooks{}, state(owned("")))
-		h.define(orrery.Scope{Name: "shop", Notify: []string{"slack " + url + "/shop"}}, secret)
+		h.define(access.Scope{Name: "shop", Notify: []string{"slack " + url + "/shop"}}, secret)
 		for i, scope := range []string{"", "", "shop"} {
 			if done := h.notify(failureIn(uint64(i+1), scope)); done.Err != "" {
 				t.Errorf("%s: %s", name, done.Err)
@@ -41,7 +42,7 @@ func TestOnlyTheClustersAdminsMakeReceivers(t *testing.T) {
 func TestAnUnreadableReceiverIsRetriedAndDelaysNoOther(t *testing.T) {
 	url, got := listen(t, nil)
 	h := open(t, Hooks{Services: services(t, "slack "+url+"/file")}, state(owned("")))
-	h.define(orrery.Scope{Name: "shop"}, storedWebhook(url+"/ops"))
+	h.define(access.Scope{Name: "shop"}, storedWebhook(url+"/ops"))
 	withTheKey := h.cfg.OpenSecret
 	h.cfg.OpenSecret = func(string, []byte) (string, error) { return "", errors.New("another key") }
 	if done := h.notify(failureIn(1, "")); done.Final || !strings.Contains(done.Err, "ops cannot be decrypted") ||
@@ -56,11 +57,11 @@ func TestAnUnreadableReceiverIsRetriedAndDelaysNoOther(t *testing.T) {
 
 func TestEachListedReceiverIsTestedAlone(t *testing.T) {
 	url, got := listen(t, nil)
-	hooks := Hooks{Services: services(t, "slack "+url+"/file"), After: orrery.Webhook{URL: url + "/after"}}
+	hooks := Hooks{Services: services(t, "slack "+url+"/file"), After: job.Webhook{URL: url + "/after"}}
 	h := open(t, hooks, state(owned("")))
-	h.define(orrery.Scope{Name: "shop", Notify: []string{"ntfy " + url + "/shop"}}, storedWebhook(url+"/ops"))
+	h.define(access.Scope{Name: "shop", Notify: []string{"ntfy " + url + "/shop"}}, storedWebhook(url+"/ops"))
 	for _, name := range []string{"ops", "config:1", "config:webhook", "scope:shop:1"} {
-		result, err := h.Test(t.Context(), name, "", orrery.NewsFailure)
+		result, err := h.Test(t.Context(), name, "", job.NewsFailure)
 		if err != nil || result.Error != "" || result.Answer != "200 OK" {
 			t.Errorf("%s: %+v, %v", name, result, err)
 		}

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	routing "github.com/orrery-scheduler/orrery/internal/message"
 	"github.com/orrery-scheduler/orrery/internal/receiver"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -67,8 +67,8 @@ func (s *Sender) targets(ctx context.Context, n *orrerypb.Notification) ([]targe
 
 // webhookTargets returns the webhooks of the member's configuration.
 func (s *Sender) webhookTargets(n *orrerypb.Notification, hooks Hooks, wantsEnd bool) (all []target) {
-	isRegular := orrery.Audience(n.GetAudience()) <= orrery.AudienceRegular
-	add := func(hook orrery.Webhook, e entry, gets bool) {
+	isRegular := job.Audience(n.GetAudience()) <= job.AudienceRegular
+	add := func(hook job.Webhook, e entry, gets bool) {
 		all = append(all, target{
 			Route: routing.Route{Receiver: e.Name, Host: e.Name, Pair: "config"},
 			gets:  gets && isRegular,
@@ -94,7 +94,7 @@ func (s *Sender) ownerTargets(n *orrerypb.Notification, hooks Hooks, r *report) 
 	if m.Host == "" || r.owner == "" {
 		return nil
 	}
-	gets := !isStart(n) && orrery.Audience(n.GetAudience()) <= orrery.AudienceRegular &&
+	gets := !isStart(n) && job.Audience(n.GetAudience()) <= job.AudienceRegular &&
 		(!(m.OnlyFailure || r.likeCron) || r.isNotable()) && (!m.Incidents || r.asks())
 	gets = gets || n.GetMailsOutput()
 	addresses, invalid := m.owners(r.owner)
@@ -131,8 +131,8 @@ func mailRoute(address string, r *report) routing.Route {
 
 // serviceTargets returns the services. Their secrets are only opened to send something.
 func (s *Sender) serviceTargets(n *orrerypb.Notification, hooks Hooks, r *report) (all []target) {
-	isNews := !isStart(n) && orrery.Audience(n.GetAudience()) == orrery.AudienceAll && r.isNotable()
-	isWatched := orrery.Audience(n.GetAudience()) != orrery.AudienceNone
+	isNews := !isStart(n) && job.Audience(n.GetAudience()) == job.AudienceAll && r.isNotable()
+	isWatched := job.Audience(n.GetAudience()) != job.AudienceNone
 	for i, service := range hooks.Services {
 		all = append(all, target{
 			Route: service.route(r),

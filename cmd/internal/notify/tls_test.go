@@ -5,7 +5,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 func TestAWebhookResumesItsTLSSession(t *testing.T) {
@@ -18,7 +18,7 @@ func TestAWebhookResumesItsTLSSession(t *testing.T) {
 	h := open(t, Hooks{}, nil)
 	h.transport.Pool.TLSClientConfig.RootCAs = s.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs
 	for i, want := range []bool{false, true} {
-		if done := h.post(orrery.Webhook{URL: s.URL}); done.Err != "" || <-resumed != want {
+		if done := h.post(job.Webhook{URL: s.URL}); done.Err != "" || <-resumed != want {
 			t.Errorf("request %d, whose resumption should be %t: %+v", i+1, want, done)
 		}
 	}

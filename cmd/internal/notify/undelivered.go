@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -78,7 +78,7 @@ func (f *failures) tried(n *orrerypb.Notification, to destination, err error) er
 		f.delivered(to, rows...)
 		return nil
 	}
-	if orrery.CodeOf(err) != orrery.Invalid {
+	if check.CodeOf(err) != check.Invalid {
 		rows = append(rows, n.GetDelivery().GetWaiting()...)
 	}
 	for _, row := range rows {
@@ -89,10 +89,10 @@ func (f *failures) tried(n *orrerypb.Notification, to destination, err error) er
 
 // withLoss adds to a refusal which execution's message is lost by it.
 func withLoss(err error, n *orrerypb.Notification) error {
-	if orrery.CodeOf(err) != orrery.Invalid || n.GetExecution() == 0 {
+	if check.CodeOf(err) != check.Invalid || n.GetExecution() == 0 {
 		return err
 	}
-	return orrery.Invalidf("%v, so the message about execution %d was dropped", err, n.GetExecution())
+	return check.Invalidf("%v, so the message about execution %d was dropped", err, n.GetExecution())
 }
 
 // observe records how a try to send an incident has ended.
@@ -137,7 +137,7 @@ func (f *failures) failed(to destination, row *orrerypb.Notification, err error,
 	if !known {
 		one.Undelivered = gateway.Undelivered{Job: row.GetJob(), Scope: to.scope, Receiver: to.receiver.name, Since: now}
 	}
-	one.final = orrery.CodeOf(err) == orrery.Invalid
+	one.final = check.CodeOf(err) == check.Invalid
 	one.webhook = digestOf(row.GetWebhook())
 	one.Deleted = false // a restore may have brought the job back
 	if made := wire.Time(row.GetAtNs()); made.After(one.Made) {

@@ -8,16 +8,18 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify/mailtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 func TestAReceiverFailsUntilItIsCured(t *testing.T) {
 	for name, cure := range map[string]func(h *harness, url string){
-		"a delivery":  func(h *harness, _ string) { h.notify(end(9, orrery.OutcomeLost)) },
-		"a test":      func(h *harness, _ string) { _, _ = h.Test(t.Context(), "config:1", "", orrery.NewsFailure) },
+		"a delivery":  func(h *harness, _ string) { h.notify(end(9, execution.OutcomeLost)) },
+		"a test":      func(h *harness, _ string) { _, _ = h.Test(t.Context(), "config:1", "", job.NewsFailure) },
 		"another URL": func(h *harness, url string) { h.Reload(Hooks{Services: services(t, "slack "+url+"/new")}) },
 		"its removal": func(h *harness, _ string) { h.Reload(Hooks{}) },
 	} {
@@ -29,8 +31,8 @@ func TestAReceiverFailsUntilItIsCured(t *testing.T) {
 		})
 		hooks := Hooks{Services: services(t, "slack "+url+"/bad", "slack "+url+"/ops")}
 		h := open(t, hooks, state(owned("")))
-		h.notify(end(1, orrery.OutcomeFailed))
-		h.notify(end(4, orrery.OutcomeSucceeded)) // is not for a chat
+		h.notify(end(1, execution.OutcomeFailed))
+		h.notify(end(4, execution.OutcomeSucceeded)) // is not for a chat
 		h.Reload(hooks)
 		all, err := h.Receivers(t.Context())
 		if err != nil || !strings.Contains(all[0].Error, "410 Gone") || all[1].Error != "" {
@@ -51,7 +53,7 @@ func TestAReceiverFailsUntilItIsCured(t *testing.T) {
 func TestJobsThatWaitForAFailingReceiverAreListed(t *testing.T) {
 	h := open(t, Hooks{}, nil)
 	to := destination{receiver: identity{name: "config:webhook"}}
-	n := end(1, orrery.OutcomeFailed)
+	n := end(1, execution.OutcomeFailed)
 	n.Delivery = &orrerypb.Delivery{Waiting: []*orrerypb.Notification{{Job: "payroll", Uid: 2}}}
 	down := errors.New("503")
 	_ = h.failures.tried(n, to, down)
@@ -74,11 +76,11 @@ func TestJobsThatWaitForAFailingReceiverAreListed(t *testing.T) {
 func TestAMailTestGoesToTheFailingOwner(t *testing.T) {
 	server := mailtest.New(t, mailtest.Options{Answers: map[string]string{"RCPT eve@example.org": "550 5.1.1 no such user"}})
 	h := mailer(t, server, Mail{}, owned("eve@example.org"))
-	h.notify(end(1, orrery.OutcomeFailed))
-	if result, _ := h.Test(t.Context(), "config:mail", "", orrery.NewsFailure); !strings.Contains(result.Error, "no such user") {
+	h.notify(end(1, execution.OutcomeFailed))
+	if result, _ := h.Test(t.Context(), "config:mail", "", job.NewsFailure); !strings.Contains(result.Error, "no such user") {
 		t.Errorf("the test has ended with %+v", result)
 	}
-	if result, _ := h.Test(t.Context(), "config:mail", "ann@example.org", orrery.NewsFailure); result.Error != "" {
+	if result, _ := h.Test(t.Context(), "config:mail", "ann@example.org", job.NewsFailure); result.Error != "" {
 		t.Fatalf("%+v", result)
 	}
 	if left := h.Undelivered(); len(left) != 1 {
@@ -93,14 +95,14 @@ func TestTheFailureOfAnOwnWebhookFollowsItsURL(t *testing.T) {
 		}
 	})
 	h := open(t, Hooks{}, nil)
-	start := end(1, orrery.OutcomeNone)
+	start := end(1, execution.OutcomeNone)
 	start.Kind = "before"
 	start.Webhook = &orrerypb.Webhook{Url: url}
 	h.notify(start)
 	if left := h.Undelivered(); len(left) != 1 {
 		t.Errorf("after a refused start: %+v", left)
 	}
-	h.post(orrery.Webhook{URL: url})
+	h.post(job.Webhook{URL: url})
 	if left := h.Undelivered(); len(left) > 0 {
 		t.Errorf("after that URL has taken an end: %+v", left)
 	}
@@ -111,7 +113,7 @@ func TestARefusedSummaryNamesEachJobsOwnExecution(t *testing.T) {
 	other := &orrerypb.Notification{Job: "report", Uid: 2, Execution: 8}
 	n := &orrerypb.Notification{Job: "backup", Uid: 1, Execution: 7}
 	n.Delivery = &orrerypb.Delivery{Others: []*orrerypb.Notification{other}}
-	_ = f.tried(n, destination{receiver: identity{name: "chat"}}, orrery.Invalidf("410 Gone"))
+	_ = f.tried(n, destination{receiver: identity{name: "chat"}}, check.Invalidf("410 Gone"))
 	errs := map[string]string{}
 	for _, left := range f.list(time.Now()) {
 		errs[left.Job] = left.Err

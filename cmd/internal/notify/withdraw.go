@@ -7,8 +7,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/incident"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -59,7 +60,7 @@ func (c *courier) retire(ctx context.Context, a assignment, told []*orrerypb.Tol
 			c.sender.cfg.Log.Warn("cannot close incidents at the former address of a receiver",
 				"service", a.former.Name, "open", len(changes), "error", err)
 		}
-		if err != nil && orrery.CodeOf(err) != orrery.Invalid {
+		if err != nil && check.CodeOf(err) != check.Invalid {
 			return err
 		}
 		c.hasWithdrawn.Store(true)
@@ -98,7 +99,7 @@ func (team couriers) noteWithdrawals(now time.Time) {
 }
 
 // hostOf returns the host of a service, even if a secret holds its URL.
-func hostOf(s Service) string { return orrery.Webhook{URL: s.url}.Receiver() }
+func hostOf(s Service) string { return job.Webhook{URL: s.url}.Receiver() }
 
 // withDoubts returns what a receiver was told, with a reminder due for all that is from before a time.
 func withDoubts(told []*orrerypb.Told, doubtedAt time.Time) []*orrerypb.Told {

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -69,7 +69,7 @@ func TestAReceiverWhoseAddressCannotBeReadIsNotGone(t *testing.T) {
 	url, got := listen(t, nil)
 	h := leading(t, Hooks{})
 	h.define(
-		orrery.Scope{Name: "shop", Notify: []string{"webhook-incidents secret://hook"}},
+		access.Scope{Name: "shop", Notify: []string{"webhook-incidents secret://hook"}},
 		&orrerypb.SecretView{Scope: "shop", Sealed: []byte(url)},
 	)
 	cart := failureInScope("cart", "shop")

@@ -17,9 +17,11 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/testing/protocmp"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/internal/instrument"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -48,7 +50,7 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-var holidays = orrery.Calendar{Name: "holidays", Dates: []string{"12-25 Christmas"}}
+var holidays = schedule.Calendar{Name: "holidays", Dates: []string{"12-25 Christmas"}}
 
 var sameMessage = cmp.Options{
 	protocmp.Transform(), cmp.Exporter(func(reflect.Type) bool { return true }),
@@ -173,14 +175,14 @@ func (f filler) fill(v reflect.Value) {
 		v.Set(reflect.ValueOf(time.UTC))
 		return
 	case asDefinition:
-		job := &orrerypb.Job{Name: "a", Schedule: "@daily", Days: &orrerypb.Days{Only: []string{holidays.Name}}}
+		j := &orrerypb.Job{Name: "a", Schedule: "@daily", Days: &orrerypb.Days{Only: []string{holidays.Name}}}
 		v.Set(reflect.ValueOf(store.Define(
-			&orrerypb.JobRecord{Uid: 7, Job: job},
-			orrery.ClusterConfig{Zone: "Asia/Tokyo", Calendars: orrery.NewCalendars(holidays)},
+			&orrerypb.JobRecord{Uid: 7, Job: j},
+			job.ClusterConfig{Zone: "Asia/Tokyo", Calendars: schedule.NewCalendars(holidays)},
 		)))
 		return
 	case asCalendars:
-		v.Set(reflect.ValueOf(orrery.NewCalendars(holidays)))
+		v.Set(reflect.ValueOf(schedule.NewCalendars(holidays)))
 		return
 	case asCatalog:
 		v.Set(reflect.ValueOf(store.NewCatalog(&orrerypb.Catalog{
@@ -188,7 +190,7 @@ func (f filler) fill(v reflect.Value) {
 			ZoneSet:  2,
 			Records: []*orrerypb.NamedRecord{
 				{Named: wire.FromCalendar(holidays)},
-				{Named: wire.FromPause(orrery.Pause{Name: "p", Schedule: "@daily", For: time.Hour})},
+				{Named: wire.FromPause(pause.Pause{Name: "p", Schedule: "@daily", For: time.Hour})},
 			},
 		})))
 		return

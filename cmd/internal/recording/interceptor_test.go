@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -24,28 +24,28 @@ func (p *below) ask(what string, of ...any) {
 	p.asked = append(p.asked, fmt.Sprint(append([]any{what}, of...)...))
 }
 
-func (*below) Self() string                                   { return "m1" }
-func (p *below) Send(to actors.Address, _ any)                { p.ask("Send", to.Member, to.Actor) }
-func (p *below) After(d time.Duration, _ any) func()          { p.ask("After", d); return nil }
-func (p *below) Emit(any)                                     { p.ask("Emit") }
-func (p *below) Propose(seq, term uint64, entry []byte)       { p.ask("Propose", seq, term, entry) }
-func (p *below) Verify(seq, term uint64)                      { p.ask("Verify", seq, term) }
-func (p *below) TransferLeadership()                          { p.ask("TransferLeadership") }
-func (p *below) TransferLeadershipTo(server string)           { p.ask("TransferLeadershipTo " + server) }
-func (*below) Servers() []string                              { return []string{"m1", "m2"} }
-func (p *below) Applied(index uint64)                         { p.ask("Applied", index) }
-func (p *below) SnapshotChunk(id, i uint64, b []byte, l bool) { p.ask("SnapshotChunk", id, i, b, l) }
-func (p *below) Restored(id uint64, err error)                { p.ask("Restored", id, err) }
-func (p *below) Put(key string, value []byte)                 { p.ask("Put", key, value) }
-func (p *below) Delete(key string)                            { p.ask("Delete", key) }
-func (p *below) Start(s actors.StartProcess)                  { p.ask("Start", s.Grace) }
-func (p *below) End(fence orrery.Fence, why orrery.Reason)    { p.ask("End", fence, why) }
-func (p *below) SetLease(until time.Duration)                 { p.ask("SetLease", until) }
-func (p *below) SetLeased(fence orrery.Fence, leased bool)    { p.ask("SetLeased", fence, leased) }
-func (p *below) Forget(fence orrery.Fence)                    { p.ask("Forget", fence) }
-func (p *below) SetTags(tags map[string]string)               { p.ask("SetTags", tags) }
-func (p *below) Leave()                                       { p.ask("Leave") }
-func (p *below) Notify(n *orrerypb.Notification)              { p.ask("Notify", n.GetId()) }
+func (*below) Self() string                                      { return "m1" }
+func (p *below) Send(to actors.Address, _ any)                   { p.ask("Send", to.Member, to.Actor) }
+func (p *below) After(d time.Duration, _ any) func()             { p.ask("After", d); return nil }
+func (p *below) Emit(any)                                        { p.ask("Emit") }
+func (p *below) Propose(seq, term uint64, entry []byte)          { p.ask("Propose", seq, term, entry) }
+func (p *below) Verify(seq, term uint64)                         { p.ask("Verify", seq, term) }
+func (p *below) TransferLeadership()                             { p.ask("TransferLeadership") }
+func (p *below) TransferLeadershipTo(server string)              { p.ask("TransferLeadershipTo " + server) }
+func (*below) Servers() []string                                 { return []string{"m1", "m2"} }
+func (p *below) Applied(index uint64)                            { p.ask("Applied", index) }
+func (p *below) SnapshotChunk(id, i uint64, b []byte, l bool)    { p.ask("SnapshotChunk", id, i, b, l) }
+func (p *below) Restored(id uint64, err error)                   { p.ask("Restored", id, err) }
+func (p *below) Put(key string, value []byte)                    { p.ask("Put", key, value) }
+func (p *below) Delete(key string)                               { p.ask("Delete", key) }
+func (p *below) Start(s actors.StartProcess)                     { p.ask("Start", s.Grace) }
+func (p *below) End(fence execution.Fence, why execution.Reason) { p.ask("End", fence, why) }
+func (p *below) SetLease(until time.Duration)                    { p.ask("SetLease", until) }
+func (p *below) SetLeased(fence execution.Fence, leased bool)    { p.ask("SetLeased", fence, leased) }
+func (p *below) Forget(fence execution.Fence)                    { p.ask("Forget", fence) }
+func (p *below) SetTags(tags map[string]string)                  { p.ask("SetTags", tags) }
+func (p *below) Leave()                                          { p.ask("Leave") }
+func (p *below) Notify(n *orrerypb.Notification)                 { p.ask("Notify", n.GetId()) }
 
 // Each effect is passed on, and recorded with the details in which another decision would differ.
 func TestAllActsAreRecorded(t *testing.T) {
@@ -100,9 +100,9 @@ func TestAllActsAreRecorded(t *testing.T) {
 			"Start1s",
 		},
 		{
-			func() { p.Supervisor.End(7, orrery.ReasonUser) },
-			"end the process with fence 7: " + string(orrery.ReasonUser),
-			"End7 " + string(orrery.ReasonUser),
+			func() { p.Supervisor.End(7, execution.ReasonUser) },
+			"end the process with fence 7: " + string(execution.ReasonUser),
+			"End7 " + string(execution.ReasonUser),
 		},
 		{
 			func() { p.Supervisor.SetLease(time.Minute) },

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -64,11 +64,11 @@ var publicOptions = listPublicOptions()
 
 func listPublicOptions() map[string]bool {
 	all := map[string]bool{"cwd": true, "su": true, "mem_limit_kb": true}
-	for _, set := range slices.Concat(orrery.ExecutorSets(), orrery.ProcessorSets(), orrery.TriggerSets()) {
+	for _, set := range slices.Concat(option.ExecutorSets(), option.ProcessorSets(), option.TriggerSets()) {
 		for _, o := range set.Options {
 			switch o.Kind {
-			case orrery.OptionSwitch, orrery.OptionShell, orrery.OptionDuration, orrery.OptionSize, orrery.OptionNumber,
-				orrery.OptionWord, orrery.OptionMethod, orrery.OptionCodes, orrery.OptionStatuses:
+			case option.KindSwitch, option.KindShell, option.KindDuration, option.KindSize, option.KindNumber,
+				option.KindWord, option.KindMethod, option.KindCodes, option.KindStatuses:
 				all[o.Name] = true
 			}
 		}
@@ -88,14 +88,14 @@ func maskOption(name string, b []byte) {
 
 // maskTrigger is maskOption, but keeps the pattern of files. Decisions match it against paths, which are not masked.
 func maskTrigger(name string, b []byte) {
-	if name != orrery.TriggerFile {
+	if name != option.TriggerFile {
 		maskOption(name, b)
 	}
 }
 
 // maskNote masks the metadata and labels that the API redacts for users who may not see secrets.
 func maskNote(name string, b []byte) {
-	if text := string(b); orrery.RedactNamed(name, text) != text {
+	if text := string(b); option.RedactNamed(name, text) != text {
 		mask(b)
 	}
 }

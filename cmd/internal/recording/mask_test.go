@@ -8,8 +8,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -75,19 +77,19 @@ func TestMaskCoversJobs(t *testing.T) {
 
 // TestMaskCoversActorState checks that actor state is masked in place.
 func TestMaskCoversActorState(t *testing.T) {
-	job := func(command, to string) orrery.Job {
-		return orrery.Job{
+	job := func(command, to string) job.Job {
+		return job.Job{
 			Name:           "backup",
 			ExecutorConfig: map[string]string{"command": command, "timeout": "30s"},
 			Metadata:       map[string]string{"a": "b", "password": command},
 			Labels:         map[string]string{"timeout": "b", "token": command},
 			Processors:     map[string]map[string]string{"syslog": {"address": to}},
-			Notify:         orrery.Notify{After: orrery.Webhook{URL: to}},
+			Notify:         job.Notify{After: job.Webhook{URL: to}},
 		}
 	}
 	for _, c := range []struct{ plain, masked any }{
 		{job("rm 7", "tcp://a:2"), job("xx 1", "tcp://x:1")},
-		{orrery.Result{Reason: "exit", Output: []byte("gone")}, orrery.Result{Reason: "exit", Output: []byte("xxxx")}},
+		{execution.Result{Reason: "exit", Output: []byte("gone")}, execution.Result{Reason: "exit", Output: []byte("xxxx")}},
 		{
 			actors.SecretsRead{Ref: 7, Sealed: map[string][]byte{"db": []byte("k3y")}},
 			actors.SecretsRead{Ref: 7, Sealed: map[string][]byte{"db": []byte("x1x")}},
@@ -107,30 +109,30 @@ func TestMaskCoversActorState(t *testing.T) {
 // TestMaskedJobStaysValid matters because a replay would otherwise reject a job that the member accepted.
 func TestMaskedJobStaysValid(t *testing.T) {
 	for executor, config := range map[string]map[string]string{
-		orrery.ExecutorShell: {
+		option.ExecutorShell: {
 			"command":   "echo 'it is'",
 			"env":       "A=1,B=2",
 			"payload":   "aGVsbG8=",
 			"mem_limit": "64MB",
 		},
-		orrery.ExecutorHTTP: {
+		option.ExecutorHTTP: {
 			"url":        "http://127.0.0.1:65000/a",
 			"headers":    `["A: b"]`,
 			"expectCode": "2xx",
 			"expectBody": `^(?i)ok\d+$`,
 		},
-		orrery.ExecutorGRPC: {
+		option.ExecutorGRPC: {
 			"url":        "127.0.0.1:9000/a.B/C",
 			"body":       `{"ok": true, "n": null}`,
 			"expectCode": "OK,5",
 		},
-		orrery.ExecutorNATS: {"url": "nats://n1:4222,tls://n2", "subject": "a.b", "jetStream": "true"},
-		orrery.ExecutorRabbitMQ: {
+		option.ExecutorNATS: {"url": "nats://n1:4222,tls://n2", "subject": "a.b", "jetStream": "true"},
+		option.ExecutorRabbitMQ: {
 			"url":                   `amqps://u:{{secret "mq"}}@mq:5671/`,
 			"queue.name":            "q",
 			"message.delivery_mode": "2",
 		},
-		orrery.ExecutorKafka: {
+		option.ExecutorKafka: {
 			"brokerAddress": "k1:9092,k2:9092",
 			"topic":         "t",
 			"saslUsername":  "u",
@@ -138,22 +140,22 @@ func TestMaskedJobStaysValid(t *testing.T) {
 			"saslMechanism": "sha512",
 		},
 	} {
-		job := orrery.Job{
+		j := job.Job{
 			Name: "a", Schedule: "@daily", Executor: executor, ExecutorConfig: config,
 			Processors: map[string]map[string]string{
 				"syslog": {"address": "tls://logs:6514", "facility": "local0", "forward": "true"},
 			},
-			Notify: orrery.Notify{
-				After: orrery.Webhook{
+			Notify: job.Notify{
+				After: job.Webhook{
 					URL:     "http://127.0.0.1:19000/{{.JobName}}",
 					Payload: `{"at": {{json (.StartTime.Format "15:04")}}}`,
 				},
 			},
 		}
-		if err := job.Validate(orrery.ClusterConfig{}); err != nil {
+		if err := j.Validate(job.ClusterConfig{}); err != nil {
 			t.Fatalf("%s: %v", executor, err)
 		}
-		b, err := proto.Marshal(wire.FromJob(job))
+		b, err := proto.Marshal(wire.FromJob(j))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -162,7 +164,7 @@ func TestMaskedJobStaysValid(t *testing.T) {
 		if err := proto.Unmarshal(b, masked); err != nil {
 			t.Fatal(err)
 		}
-		if err := wire.ToJob(masked).Validate(orrery.ClusterConfig{}); err != nil {
+		if err := wire.ToJob(masked).Validate(job.ClusterConfig{}); err != nil {
 			t.Errorf("%s, masked: %v", executor, err)
 		}
 	}
@@ -176,7 +178,7 @@ func TestMaskKeepsTheSecretsOfAJob(t *testing.T) {
 	} {
 		masked := []byte(env)
 		mask(masked)
-		job := orrery.Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "x", "env": string(masked)}}
+		job := job.Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "x", "env": string(masked)}}
 		if got := job.SecretNames(); !slices.Equal(got, []string{"db"}) {
 			t.Errorf("%s is masked as %s, which names the secrets %q", env, masked, got)
 		}

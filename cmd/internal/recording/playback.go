@@ -3,8 +3,9 @@ package recording
 import (
 	"fmt"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -214,8 +215,8 @@ func (p *player) assigned(e *orrerypb.Event) {
 		DueNs:   e.GetDueNs(),
 		Cause:   e.GetCause(),
 	}
-	for _, x := range p.state.Executions([]orrery.ExecutionID{orrery.ExecutionID(e.GetExecution())}) {
-		run.Exclusive = x.Definition.Job.Delivery == orrery.DeliveryExclusive
+	for _, x := range p.state.Executions([]execution.ID{execution.ID(e.GetExecution())}) {
+		run.Exclusive = x.Definition.Job.Delivery == job.DeliveryExclusive
 		run.Date = x.Execution.GetDate()
 		if values, err := store.ValuesOf(&x.Definition.Job, x.Execution); err == nil {
 			run.Params = wire.FromGiven(values.Given())

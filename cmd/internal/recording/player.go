@@ -10,8 +10,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -172,9 +173,9 @@ func (h Header) check(release string) error {
 			h.Release, release)
 	case h.Layout != Layout():
 		return fmt.Errorf("recorded by another build of release %s (layout %s, but this build has %s): replay it with the sim of that build", h.Release, h.Layout, Layout())
-	case h.Zones != orrery.ZoneRelease():
+	case h.Zones != schedule.ZoneRelease():
 		return fmt.Errorf("recorded with time zone data %s, but this build has %s: due times may differ",
-			h.Zones, orrery.ZoneRelease())
+			h.Zones, schedule.ZoneRelease())
 	}
 	return nil
 }
@@ -577,14 +578,14 @@ func (nopSources) Close(uint64)                               {}
 // nopPort is a port that does nothing.
 type nopPort struct{}
 
-func (nopPort) Put(string, []byte)              {}
-func (nopPort) Delete(string)                   {}
-func (nopPort) Start(actors.StartProcess)       {}
-func (nopPort) End(orrery.Fence, orrery.Reason) {}
-func (nopPort) SetLease(time.Duration)          {}
-func (nopPort) SetLeased(orrery.Fence, bool)    {}
-func (nopPort) Forget(orrery.Fence)             {}
-func (nopPort) SetTags(map[string]string)       {}
-func (nopPort) Leave()                          {}
-func (nopPort) Write(actors.WriteArchive)       {}
-func (nopPort) Notify(*orrerypb.Notification)   {}
+func (nopPort) Put(string, []byte)                    {}
+func (nopPort) Delete(string)                         {}
+func (nopPort) Start(actors.StartProcess)             {}
+func (nopPort) End(execution.Fence, execution.Reason) {}
+func (nopPort) SetLease(time.Duration)                {}
+func (nopPort) SetLeased(execution.Fence, bool)       {}
+func (nopPort) Forget(execution.Fence)                {}
+func (nopPort) SetTags(map[string]string)             {}
+func (nopPort) Leave()                                {}
+func (nopPort) Write(actors.WriteArchive)             {}
+func (nopPort) Notify(*orrerypb.Notification)         {}

@@ -20,9 +20,9 @@ import (
 
 	"github.com/klauspost/compress/s2"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/pace"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -426,7 +426,7 @@ func (r *Recorder) nextPart(known [][]byte) error {
 
 func (r *Recorder) header() []byte {
 	h := Header{
-		Release: r.cfg.Release, Layout: Layout(), Zones: orrery.ZoneRelease(),
+		Release: r.cfg.Release, Layout: Layout(), Zones: schedule.ZoneRelease(),
 		Member: r.cfg.Member, Incarnation: r.cfg.Incarnation, Part: r.part, Server: r.ports.Server, Knobs: r.cfg.Knobs,
 		At: r.actors[0].env.Now(),
 	}

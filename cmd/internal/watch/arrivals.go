@@ -14,13 +14,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 const (
 	// goneKept is how long a file is remembered after it has left: longer than the key of its run.
-	goneKept = 2 * orrery.BookingKept
+	goneKept = 2 * job.BookingKept
 
 	// saveEvery is how often the time of the last scan is saved while no file changes.
 	saveEvery = time.Hour

@@ -2,10 +2,10 @@
 
 package watch
 
-import "github.com/orrery-scheduler/orrery"
+import "github.com/orrery-scheduler/orrery/internal/option"
 
 var brokers = map[string]broker{
-	orrery.ExecutorKafka:    listenToKafka,
-	orrery.ExecutorNATS:     listenToNATS,
-	orrery.ExecutorRabbitMQ: listenToRabbitMQ,
+	option.ExecutorKafka:    listenToKafka,
+	option.ExecutorNATS:     listenToNATS,
+	option.ExecutorRabbitMQ: listenToRabbitMQ,
 }

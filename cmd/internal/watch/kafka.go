@@ -15,11 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // listenToKafka consumes a topic in a consumer group. Only the offsets of booked records are committed.
-func listenToKafka(ctx context.Context, s *subscription, o *orrery.OptionValues) error {
+func listenToKafka(ctx context.Context, s *subscription, o *option.Values) error {
 	topic := o.Text("topic")
 	connection, err := kafkaConnection(s, o)
 	if err != nil {
@@ -85,7 +85,7 @@ func kafkaGroup(s *subscription, topic string) []kgo.Opt {
 }
 
 // kafkaConnection returns the options with which a client reaches the brokers.
-func kafkaConnection(s *subscription, o *orrery.OptionValues) ([]kgo.Opt, error) {
+func kafkaConnection(s *subscription, o *option.Values) ([]kgo.Opt, error) {
 	var secure *tls.Config
 	options := []kgo.Opt{
 		kgo.ClientID("orrery"),

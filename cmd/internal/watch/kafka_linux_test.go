@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 func TestAListenerWithoutPartitionsSaysSo_long(t *testing.T) {
@@ -26,7 +26,7 @@ func TestAListenerWithoutPartitionsSaysSo_long(t *testing.T) {
 		return nil, nil, false
 	})
 	m.cfg.stallsAfter = checkEvery / 2
-	trigger := m.trigger(orrery.ExecutorKafka, map[string]string{
+	trigger := m.trigger(option.ExecutorKafka, map[string]string{
 		"brokerAddress": cluster.ListenAddrs()[0],
 		"topic":         "orders",
 	})

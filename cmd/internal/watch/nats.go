@@ -15,12 +15,12 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // listenToNATS pulls messages from a durable consumer in each stream that has the subject.
-func listenToNATS(ctx context.Context, s *subscription, o *orrery.OptionValues) error {
+func listenToNATS(ctx context.Context, s *subscription, o *option.Values) error {
 	conn, err := connectNATS(ctx, s, o)
 	if err != nil {
 		return err
@@ -176,7 +176,7 @@ func (l *natsListener) giveBack(m jetstream.Msg) {
 	_, _ = l.js.Conn().Request(m.Reply(), []byte("-NAK"), time.Second)
 }
 
-func connectNATS(ctx context.Context, s *subscription, o *orrery.OptionValues) (*nats.Conn, error) {
+func connectNATS(ctx context.Context, s *subscription, o *option.Values) (*nats.Conn, error) {
 	d := &natsDialer{ctx: ctx, s: s}
 	options := []nats.Option{
 		nats.Name("orrery"),

@@ -12,8 +12,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/clusterid"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 const (
@@ -112,7 +113,7 @@ func (l *natsListener) createConsumer(
 		FilterSubject:     l.subject,
 		AckPolicy:         jetstream.AckExplicitPolicy,
 		AckWait:           3 * checkEvery,
-		InactiveThreshold: orrery.BookingKept,
+		InactiveThreshold: job.BookingKept,
 		Description:       natsReadsAll,
 		Metadata:          l.metadata(nil, past),
 	}
@@ -184,8 +185,8 @@ func (l *natsListener) removeFormerConsumers(ctx context.Context, queue jetstrea
 	return list.Err()
 }
 
-func natsTrigger(subject string) orrery.Trigger {
-	return orrery.Trigger{Kind: orrery.ExecutorNATS, Options: map[string]string{"subject": subject}}
+func natsTrigger(subject string) job.Trigger {
+	return job.Trigger{Kind: option.ExecutorNATS, Options: map[string]string{"subject": subject}}
 }
 
 // predatesRecovery reports whether this cluster has made a consumer for a job with this name while it had another id.

@@ -14,13 +14,14 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 var errConsumerEnded = errors.New("the server has ended the subscription; the queue may have been deleted")
 
 // listenToRabbitMQ consumes a queue.
-func listenToRabbitMQ(ctx context.Context, s *subscription, o *orrery.OptionValues) error {
+func listenToRabbitMQ(ctx context.Context, s *subscription, o *option.Values) error {
 	if s.keeper != nil {
 		return s.keeper.serve(ctx, s, o)
 	}
@@ -29,7 +30,7 @@ func listenToRabbitMQ(ctx context.Context, s *subscription, o *orrery.OptionValu
 
 // listenOnOwnConnection consumes a queue until the subscription ends. The server then takes back what
 // is not acknowledged.
-func listenOnOwnConnection(ctx context.Context, s *subscription, o *orrery.OptionValues) error {
+func listenOnOwnConnection(ctx context.Context, s *subscription, o *option.Values) error {
 	conn, err := connectRabbitMQ(ctx, s, o)
 	if err != nil {
 		return err
@@ -147,7 +148,7 @@ func (s *subscription) withDoubt(queue string, m message) message {
 	}
 	k := key{s.trigger.GetUid(), s.trigger.GetDoubtUntilNs(), queue}
 	restored := time.Unix(0, k.doubt)
-	if time.Since(restored) > orrery.BookingKept {
+	if time.Since(restored) > job.BookingKept {
 		return m
 	}
 	if m.isNew {
@@ -159,7 +160,7 @@ func (s *subscription) withDoubt(queue string, m message) message {
 	return m
 }
 
-func connectRabbitMQ(ctx context.Context, s *subscription, o *orrery.OptionValues) (*amqp.Connection, error) {
+func connectRabbitMQ(ctx context.Context, s *subscription, o *option.Values) (*amqp.Connection, error) {
 	config := amqp.Config{Properties: amqp.NewConnectionProperties(), Dial: func(_, address string) (net.Conn, error) {
 		conn, err := s.dial(ctx, address)
 		if err == nil {

@@ -12,7 +12,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -51,7 +51,7 @@ func (s *Sources) Keep(triggers []*orrerypb.WatchedTrigger) {
 	s.keepers = nil
 	var added []*keeper
 	for _, t := range triggers {
-		if t.GetTrigger().GetKind() != orrery.ExecutorRabbitMQ {
+		if t.GetTrigger().GetKind() != option.ExecutorRabbitMQ {
 			continue
 		}
 		if i := indexOfKeeper(former, t); i >= 0 {
@@ -175,7 +175,7 @@ func (k *keeper) giveBack() {
 }
 
 // serve runs a subscription, on the keeper's consumer if the queue needs one. It never returns nil.
-func (k *keeper) serve(ctx context.Context, s *subscription, o *orrery.OptionValues) error {
+func (k *keeper) serve(ctx context.Context, s *subscription, o *option.Values) error {
 	if err := await(ctx, k.lock, func() error { return nil }); err != nil {
 		return err
 	}

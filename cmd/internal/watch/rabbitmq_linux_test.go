@@ -8,10 +8,10 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/rabbitmqtest"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -55,7 +55,7 @@ func TestOnlyAnAutoDeleteQueueIsKept_long(t *testing.T) {
 
 	m := newMember(t)
 	on := func(queue, url string) *orrerypb.WatchedTrigger {
-		return m.trigger(orrery.ExecutorRabbitMQ, map[string]string{"url": url, "queue.name": queue})
+		return m.trigger(option.ExecutorRabbitMQ, map[string]string{"url": url, "queue.name": queue})
 	}
 	auto := on("auto", url)
 	m.Keep([]*orrerypb.WatchedTrigger{auto, on("plain", url)})

@@ -20,9 +20,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -327,7 +327,7 @@ func newKafkaWorld(t *testing.T) kafkaWorld {
 	at := w.broker.ListenAddrs()[0]
 	w.client = must(kgo.NewClient(kgo.SeedBrokers(at)))
 	t.Cleanup(w.client.Close)
-	w.watched = w.trigger(orrery.ExecutorKafka, map[string]string{"brokerAddress": at, "topic": "orders"})
+	w.watched = w.trigger(option.ExecutorKafka, map[string]string{"brokerAddress": at, "topic": "orders"})
 	for n := range 4 {
 		w.send(n + 1)
 	}

@@ -16,12 +16,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -82,7 +82,7 @@ func New(cfg Config) *Sources {
 }
 
 // broker runs a subscription until it fails or ctx ends. It never returns nil.
-type broker func(ctx context.Context, s *subscription, o *orrery.OptionValues) error
+type broker func(ctx context.Context, s *subscription, o *option.Values) error
 
 // subscription is one Listen.
 type subscription struct {
@@ -161,13 +161,13 @@ func (s *subscription) run(ctx context.Context) error {
 
 // options returns the trigger's options with the values of their secrets, and sets RunAs and masks. Its errors
 // have no secrets.
-func (s *subscription) options() (_ *orrery.OptionValues, err error) {
+func (s *subscription) options() (_ *option.Values, err error) {
 	s.RunAs, err = wire.ToConfinement(s.trigger.GetConfinement()).RunAs(s.RunAs)
 	if err != nil {
 		return nil, err
 	}
-	t := orrery.Trigger{Kind: s.trigger.GetTrigger().GetKind(), Options: s.trigger.GetTrigger().GetOptions()}
-	set, _ := orrery.TriggerOptions(t.Kind) // each broker has them
+	t := job.Trigger{Kind: s.trigger.GetTrigger().GetKind(), Options: s.trigger.GetTrigger().GetOptions()}
+	set, _ := option.OfTrigger(t.Kind) // each broker has them
 	secrets, masks := map[string]string{}, []string{}
 	for name, sealed := range s.trigger.GetSecrets() {
 		if len(sealed) == 0 {
@@ -179,10 +179,10 @@ func (s *subscription) options() (_ *orrery.OptionValues, err error) {
 		}
 		secrets[name] = value
 		if value != "" {
-			masks = append(masks, value, orrery.Redacted)
+			masks = append(masks, value, option.Redacted)
 		}
 	}
-	options, err := orrery.FillSecrets(t.Kind, t.Options, secrets)
+	options, err := option.FillSecrets(t.Kind, t.Options, secrets)
 	if err != nil {
 		return nil, option.AdviseScope(err, s.trigger.GetConfinement().GetScope())
 	}
@@ -232,7 +232,7 @@ func plausible(stored time.Time) time.Time {
 
 // keyOf returns the key of the booking for a message's id, or "" for none.
 func keyOf(id string) string {
-	if id != "" && orrery.CheckBookingKey(id) != nil {
+	if id != "" && job.CheckBookingKey(id) != nil {
 		return fmt.Sprintf("message-%.16x", sha256.Sum256([]byte(id)))
 	}
 	return id
@@ -242,9 +242,9 @@ func keyOf(id string) string {
 func (s *subscription) book(ctx context.Context, m message, hold func() error) error {
 	params := wire.ToParams(s.trigger.GetParams())
 	values, err := params.Extract(m.body)
-	var given orrery.Given
+	var given job.Given
 	if err != nil {
-		given = orrery.Unfit(err)
+		given = job.Unfit(err)
 	} else if given, err = params.Seal(values, s.Vault.Seal); err != nil {
 		return err
 	}
@@ -305,7 +305,7 @@ func start(sinceNs int64) time.Time {
 	return time.Unix(0, max(sinceNs, time.Now().Add(-actors.MaxSourceAge).UnixNano()))
 }
 
-func (s *subscription) readTLS(o *orrery.OptionValues, noVerify string) task.TLS {
+func (s *subscription) readTLS(o *option.Values, noVerify string) task.TLS {
 	return task.ReadTLS(o, noVerify, &supervisorpb.Settings{RunAs: s.RunAs})
 }
 

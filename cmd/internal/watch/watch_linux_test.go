@@ -18,13 +18,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/rabbitmqtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -113,8 +114,8 @@ func (m *member) trigger(kind string, options map[string]string) *orrerypb.Watch
 		Uid:     1,
 		Trigger: &orrerypb.JobTrigger{Kind: kind, Options: options},
 		SinceNs: time.Now().UnixNano(),
-		Params: wire.FromParams(orrery.Params{
-			"n":   {Type: orrery.ParamNumber},
+		Params: wire.FromParams(job.Params{
+			"n":   {Type: job.ParamNumber},
 			"pin": {Secret: true, Default: new("")},
 		}),
 		Secrets: map[string][]byte{"password": must(m.cfg.Vault.Seal("password", "hidden"))},
@@ -153,7 +154,7 @@ func natsBrokerWith(t *testing.T, users ...*natsserver.User) testBroker {
 	t.Cleanup(stop)
 	url := server.ClientURL()
 	return testBroker{
-		orrery.ExecutorNATS,
+		option.ExecutorNATS,
 		map[string]string{"url": url, "subject": "orders.*", "userName": "bob", "password": "secret://password"},
 		func(body string) {
 			conn := must(nats.Connect(url, nats.UserInfo("bob", "hidden")))
@@ -179,7 +180,7 @@ func kafkaBroker(t *testing.T) testBroker {
 	t.Cleanup(func() { cluster.Close() })
 	at := cluster.ListenAddrs()[0]
 	return testBroker{
-		orrery.ExecutorKafka,
+		option.ExecutorKafka,
 		map[string]string{"brokerAddress": at, "topic": "orders"},
 		func(body string) {
 			client := must(kgo.NewClient(kgo.SeedBrokers(at)))
@@ -194,7 +195,7 @@ func rabbitMQBroker(t *testing.T) testBroker {
 	url, restart := rabbitmqtest.Start(t)
 	sent := 0
 	return testBroker{
-		orrery.ExecutorRabbitMQ,
+		option.ExecutorRabbitMQ,
 		map[string]string{"url": url, "queue.name": "orders"},
 		func(body string) {
 			conn := must(amqp.Dial(url))
@@ -228,7 +229,7 @@ func TestEachMessageOfRabbitMQHasOneKey_long(t *testing.T) {
 func eachMessageHasOneKey(t *testing.T, start func(*testing.T) testBroker) {
 	t.Parallel()
 	b, m := start(t), newMember(t)
-	if b.kind != orrery.ExecutorRabbitMQ { // whose queues only hold what is not done
+	if b.kind != option.ExecutorRabbitMQ { // whose queues only hold what is not done
 		b.send(`{"n": 0}`)
 		sent := time.Now()
 		eventually(t, "a later millisecond", func() bool { return time.Since(sent) > time.Millisecond })
@@ -246,7 +247,7 @@ func eachMessageHasOneKey(t *testing.T, start func(*testing.T) testBroker) {
 		known, again := keys[n]
 		keys[n] = arrived.Key
 		if n == "0" || (again && known != arrived.Key) ||
-			(!again && booked[arrived.Key]) || orrery.CheckBookingKey(arrived.Key) != nil {
+			(!again && booked[arrived.Key]) || job.CheckBookingKey(arrived.Key) != nil {
 			t.Fatalf("message %s has the key %q; before: %q; booked: %v", n, arrived.Key, known, booked)
 		}
 		if n == "3" && !again {
@@ -270,7 +271,7 @@ func eachMessageHasOneKey(t *testing.T, start func(*testing.T) testBroker) {
 	}
 	b.send(`{"n": 11, "pin": "1234"}`)
 	secret, _ := unbooked()
-	pin, err := m.cfg.Vault.Open(orrery.SealedName("pin"), secret.Given.Sealed["pin"])
+	pin, err := m.cfg.Vault.Open(option.SealedName("pin"), secret.Given.Sealed["pin"])
 	if pin != "1234" || len(secret.Given.Values) != 1 {
 		t.Errorf("a secret value: got %+v, %v", secret, err)
 	}
@@ -278,7 +279,7 @@ func eachMessageHasOneKey(t *testing.T, start func(*testing.T) testBroker) {
 	m.Ack(m.ref)
 	b.send("not JSON")
 	unfit, _ := unbooked()
-	if _, err := (orrery.Params{}).Resolve(unfit.Given, orrery.Given{}, nil); err == nil ||
+	if _, err := (job.Params{}).Resolve(unfit.Given, job.Given{}, nil); err == nil ||
 		!strings.Contains(err.Error(), "not JSON") {
 		t.Errorf("a message that does not fit: got %+v", unfit)
 	}

@@ -2,71 +2,16 @@ package orrerytest
 
 import (
 	"os"
-	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/spf13/cobra"
-
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage/usagetest"
-	"github.com/orrery-scheduler/orrery/cmd/internal/lab/released"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/documented"
 )
 
-// Every orrery command in the docs must exist, with its flags, and be spelled as in the help.
-func TestDocumentedCommandsExist_golden(t *testing.T) {
-	pages, err := filepath.Glob("../../docs/*.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	below, _ := filepath.Glob("../../docs/*/*.md")
-	typed := regexp.MustCompile("(?m)(?:^|`|\\| )orrery ([a-z][^`#\n|]*)")
-	found := 0
-	for _, page := range slices.Concat(pages, below, []string{"../../README.md"}) {
-		if filepath.Base(page) == "cli.md" {
-			continue // generated from the commands
-		}
-		text, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, match := range typed.FindAllStringSubmatch(string(text), -1) {
-			found++
-			words := strings.Fields(match[1])
-			cmd, rest, err := newRoot().Find(words)
-			if err != nil || !cmd.HasParent() || (!takes(cmd) && len(rest) > 0 && !strings.HasPrefix(rest[0], "-")) {
-				t.Errorf("%s: there is no command orrery %s", filepath.Base(page), match[1])
-				continue
-			}
-			if (cmd.Hidden && cmd.Short == "") || !strings.HasPrefix("orrery "+match[1], cmd.CommandPath()) {
-				t.Errorf("%s: orrery %s is not the spelling that the help shows", filepath.Base(page), match[1])
-			}
-			if cmd.CommandPath() == "orrery token create" &&
-				slices.Contains(rest, "--scope") &&
-				!slices.Contains(rest, "--role") {
-				t.Errorf("%s: orrery %s: a role belongs in --role", filepath.Base(page), match[1])
-			}
-			for _, word := range rest {
-				name, long := strings.CutPrefix(word, "--")
-				name, _, _ = strings.Cut(strings.TrimRight(name, ").,;"), "=")
-				if long && name != "" && (cmd.Flag(name) == nil || cmd.Flag(name).Hidden) {
-					t.Errorf("%s: orrery %s: the help of %s has no flag --%s",
-						filepath.Base(page), match[1], cmd.CommandPath(), name)
-				}
-			}
-		}
-	}
-	if found < 60 {
-		t.Errorf("only %d commands were found: this test no longer sees them", found)
-	}
-}
-
-// takes reports whether a command takes arguments, not just subcommands.
-func takes(cmd *cobra.Command) bool {
-	return !cmd.HasSubCommands() || strings.Contains(cmd.Use, " [")
-}
+func TestDocumentedCommandsExist(t *testing.T) { documented.Commands(t, newRoot()) }
 
 func TestExamplesWorkInZsh(t *testing.T) { usagetest.Examples(t, newRoot()) }
 
@@ -83,8 +28,6 @@ func TestReferenceHasDefaults(t *testing.T) {
 		}
 	}
 }
-
-func TestReleasedCommandsExist_golden(t *testing.T) { released.Commands(t, newRoot()) }
 
 // validExamples returns the definitions in these pages of the docs, which must be valid together.
 func validExamples(t *testing.T, names ...string) (all string) {

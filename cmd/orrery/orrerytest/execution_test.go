@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // A job without history keeps its latest failure, so its status shows how a deleted execution ended.
@@ -25,7 +25,7 @@ func TestWaitForJobWithoutHistory(t *testing.T) {
 	mux.HandleFunc("GET /v1/jobs/a/executions/5", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.WriteHeader(http.StatusNotFound)
-		_ = json.NewEncoder(w).Encode(api.Problem{Code: orrery.NotFound, Status: 404, Detail: "no execution 5"})
+		_ = json.NewEncoder(w).Encode(api.Problem{Code: check.NotFound, Status: 404, Detail: "no execution 5"})
 	})
 	agent := httptest.NewServer(mux)
 	defer agent.Close()

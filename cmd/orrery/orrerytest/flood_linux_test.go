@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
+	"github.com/orrery-scheduler/orrery/internal/access"
 )
 
 // flood posts n bodies to a route, 32 at a time.
@@ -42,7 +42,7 @@ func (s session) flood(path string, n int, body func(i int) string) {
 func TestATeamCannotFillTheTableOfTokens_soak(t *testing.T) {
 	admin := newGuarded(t)
 	admin.apply("[{scope: shop, run_as: any}, {scope: data, run_as: any}]")
-	admin.flood("/v1/tokens", orrery.MaxTokens*9/10, func(i int) string {
+	admin.flood("/v1/tokens", access.MaxTokens*9/10, func(i int) string {
 		return fmt.Sprintf(`{"name": "t%d", "role": "read", "scope": "shop"}`, i)
 	})
 	admin.pipe(

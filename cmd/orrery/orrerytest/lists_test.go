@@ -7,10 +7,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // repoFile returns a file of the repository.
@@ -50,10 +51,10 @@ func TestListsAreComplete(t *testing.T) {
 		cmd, _, _ := newRoot().Find(strings.Fields(command))
 		return cmd.Flag(flag).Usage
 	}
-	events, roles := orrery.News(orrery.NewsAll).Names(), command.EnumOf[api.Token]("Role")
+	events, roles := job.News(job.NewsAll).Names(), command.EnumOf[api.Token]("Role")
 	services := all("cmd/internal/notify/service.go", `^\t\{name: "(\w+)"`)
 	var outcomes []string
-	for outcome := orrery.OutcomeNone + 1; outcome <= orrery.OutcomeSkipped; outcome++ {
+	for outcome := execution.OutcomeNone + 1; outcome <= execution.OutcomeSkipped; outcome++ {
 		outcomes = append(outcomes, outcome.String())
 	}
 	for name, list := range map[string]struct {

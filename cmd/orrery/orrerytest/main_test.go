@@ -26,13 +26,14 @@ import (
 	"github.com/kballard/go-shellquote"
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/orrery/internal/root"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 var update = flag.Bool("update", false, "rewrite testdata")
@@ -581,7 +582,7 @@ func plans(applied bool) http.HandlerFunc {
 			if j.Name != "all-wrong" {
 				continue
 			}
-			for _, err := range j.Problems(orrery.ClusterConfig{}) {
+			for _, err := range j.Problems(job.ClusterConfig{}) {
 				problems = append(problems, fmt.Sprintf("job %q: %v", j.Name, err))
 				mistakes = append(mistakes, api.Mistake{Job: j.Name, Message: err.Error()})
 			}
@@ -614,16 +615,16 @@ func plans(applied bool) http.HandlerFunc {
 }
 
 func TestExitCodes(t *testing.T) {
-	for code, want := range map[orrery.Code]int{
-		orrery.Invalid:     2,
-		orrery.NotFound:    3,
-		"denied":           4,
-		orrery.Conflict:    5,
-		orrery.Unavailable: 6,
-		orrery.Unknown:     7,
-		orrery.Internal:    1,
+	for code, want := range map[check.Code]int{
+		check.Invalid:     2,
+		check.NotFound:    3,
+		"denied":          4,
+		check.Conflict:    5,
+		check.Unavailable: 6,
+		check.Unknown:     7,
+		check.Internal:    1,
 	} {
-		if got := exit.Report(fmt.Errorf("ask: %w", orrery.Errorf(code, "no")), new(bytes.Buffer)); got != want {
+		if got := exit.Report(fmt.Errorf("ask: %w", check.Errorf(code, "no")), new(bytes.Buffer)); got != want {
 			t.Errorf("%s: exit code %d, want %d", code, got, want)
 		}
 	}

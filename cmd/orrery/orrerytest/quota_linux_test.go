@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // team returns a session with a new token of a scope.
@@ -118,7 +118,7 @@ func TestATeamLeavesRoomInASharedTable_long(t *testing.T) {
 	shop, data := admin.team("shop", "write"), admin.team("data", "write")
 	for tenth := range 9 { // on a busy machine, the plan for all of them would exceed the time for one read
 		var list strings.Builder
-		for i := range orrery.MaxResources / 10 {
+		for i := range placement.MaxResources / 10 {
 			fmt.Fprintf(&list, "- {resource: r%d-%d, capacity: 1}\n", tenth, i)
 		}
 		shop.apply(list.String())

@@ -12,9 +12,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -29,11 +30,11 @@ func snapshotOf(t *testing.T, jobs int) []byte {
 	}
 	defer state.Close()
 	for i := range jobs {
-		job := orrery.Job{
+		job := job.Job{
 			Name:     fmt.Sprint("job", i),
 			Schedule: "0 30 2 * * *",
-			Executor: orrery.ExecutorShell,
-		}.WithDefaults(orrery.ClusterConfig{})
+			Executor: option.ExecutorShell,
+		}.WithDefaults(job.ClusterConfig{})
 		put := &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: wire.FromJob(job)}}
 		answers, _ := state.Apply(uint64(i+5), 3, &orrerypb.Entry{
 			Term:     3,

@@ -8,6 +8,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/spelling"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/documented"
 )
 
 // A synonym sends the same requests as its command, and prints the same.
@@ -107,7 +108,7 @@ func TestHintsNameCommandsThatExist(t *testing.T) {
 			t.Errorf("%s: exit code %d: %s", spelling, code, said)
 		}
 		for _, command := range named {
-			if cmd, _, _ := newRoot().Find(strings.Fields(command)); cmd.Hidden || !takes(cmd) {
+			if cmd, _, _ := newRoot().Find(strings.Fields(command)); cmd.Hidden || !documented.TakesArguments(cmd) {
 				t.Errorf("%s names no command: orrery %s", spelling, command)
 			}
 		}

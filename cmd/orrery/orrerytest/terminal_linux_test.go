@@ -15,12 +15,12 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 const (
@@ -59,7 +59,7 @@ func hostile(t *testing.T) string {
 	mux.HandleFunc("GET /v1/jobs/gone", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.WriteHeader(http.StatusNotFound)
-		answer(w, api.Problem{Code: orrery.NotFound, Status: 404, Detail: "there is no " + escape})
+		answer(w, api.Problem{Code: check.NotFound, Status: 404, Detail: "there is no " + escape})
 	})
 	mux.HandleFunc("GET /v1/jobs/a/executions/1/output", func(w http.ResponseWriter, r *http.Request) {
 		if !r.URL.Query().Has("follow") {

@@ -13,6 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/connect"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/documented"
 	"github.com/orrery-scheduler/orrery/cmd/orrery/internal/localagent"
 )
 
@@ -64,7 +65,7 @@ func TestVocabularyNamesWhatTheHelpShows(t *testing.T) {
 	root := newRoot()
 	for line := range command.Vocabulary.Pointers {
 		cmd, rest, _ := root.Find(strings.Fields(line))
-		if err := cmd.ParseFlags(rest); err != nil || cmd.Hidden || !takes(cmd) {
+		if err := cmd.ParseFlags(rest); err != nil || cmd.Hidden || !documented.TakesArguments(cmd) {
 			t.Errorf("there is no command %s: %v", line, err)
 		}
 	}

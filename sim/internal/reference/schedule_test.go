@@ -5,13 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
 // The cases are those of the user docs.
 func TestDueTimes(t *testing.T) {
-	berlin, err := orrery.LoadZone("Europe/Berlin")
+	berlin, err := schedule.LoadZone("Europe/Berlin")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,9 +2,9 @@ package action
 
 import (
 	"github.com/orrery-scheduler/orrery/internal/restore"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/archive"
 	"github.com/orrery-scheduler/orrery/store/internal/audit"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/secrets"
 )
@@ -44,9 +44,9 @@ const (
 	DeleteResource   = "delete_resource"
 	PutScope         = "put_scope"
 	DeleteScope      = "delete_scope"
-	CreateToken      = access.ActionCreateToken
-	RevokeToken      = access.ActionRevokeToken
-	AdmitWorker      = access.ActionAdmitWorker
+	CreateToken      = auth.ActionCreateToken
+	RevokeToken      = auth.ActionRevokeToken
+	AdmitWorker      = auth.ActionAdmitWorker
 	LogIn            = audit.ActionLogIn
 	EndLogin         = audit.ActionEndLogin
 	BookJob          = "book_job"
@@ -65,7 +65,7 @@ const (
 	Join               = "join"
 	DrainMember        = "drain_member"
 	UndrainMember      = "undrain_member"
-	RemoveMember       = access.ActionRemoveMember
+	RemoveMember       = auth.ActionRemoveMember
 	RemoveServer       = "remove_server"
 	TransferLeadership = "transfer_leadership"
 	ChooseState        = "choose_state"

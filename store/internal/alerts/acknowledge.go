@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -25,7 +25,7 @@ import (
 var acknowledgeCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Acknowledge]{
 	Since: feature.Acknowledge,
 	Permit: func(tx *txn.Tx, command *orrerypb.Acknowledge) error {
-		return tx.CheckRoleOnJob(orrery.RoleRun, command.Job)
+		return tx.CheckRoleOnJob(access.RoleRun, command.Job)
 	},
 	Apply: acknowledge,
 	Audit: func(_ *txn.Tx, command *orrerypb.Acknowledge, answer *orrerypb.Answer) *orrerypb.AuditRecord {
@@ -62,7 +62,7 @@ func acknowledge(tx *txn.Tx, command *orrerypb.Acknowledge) *orrerypb.Answer {
 		}
 		if tx.Has(feature.Owed) {
 			j.Acknowledgement.Lasting = command.Lasting
-			j.Acknowledgement.Scopes = tx.Rights.Where(orrery.RoleRun)
+			j.Acknowledgement.Scopes = tx.Rights.Where(access.RoleRun)
 		}
 	}
 	tx.SaveJob(j)

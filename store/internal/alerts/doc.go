@@ -15,9 +15,4 @@
 // Notifier delivers the rows, and package concerns lists what needs attention.
 //
 // Begin with [RecordEnd] and [NotifyEnd].
-//
-// The package assigns these fields of ExecutionRecord, in stored records or in copies:
-//
-//	Absent AbsentCount Approval Backfill Booking FormerOutcome Given Held HeldBy
-//	Missed Slots Source Watch
 package alerts

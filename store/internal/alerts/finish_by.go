@@ -1,9 +1,9 @@
 package alerts
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
@@ -64,7 +64,7 @@ func ReportLate(tx *txn.Tx, j *txn.Job, late *orrerypb.Forecast) {
 	}
 	// An earlier acknowledgement of lateness was for another promise, and must not silence this report.
 	Unacknowledge(j, func(kind attention.Kind) bool { return kind == attention.Late })
-	addTrouble(tx, j, orrery.NewsLate)
+	addTrouble(tx, j, job.NewsLate)
 	tx.EmitJob(j, &orrerypb.Event{
 		Kind:   event.Late,
 		Date:   late.Date,
@@ -72,7 +72,7 @@ func ReportLate(tx *txn.Tx, j *txn.Job, late *orrerypb.Forecast) {
 		NextNs: late.ExpectedNs,
 		Reason: late.Path[0],
 	})
-	own, members := j.Def.Job.Notify.Receivers(Subscriptions(tx, j.Scope), orrery.Occasion{News: orrery.NewsLate})
+	own, members := j.Def.Job.Notify.Receivers(Subscriptions(tx, j.Scope), job.Occasion{News: job.NewsLate})
 	if own {
 		Outbox(tx).Add(&orrerypb.Notification{
 			Kind:     NotificationLate,
@@ -84,7 +84,7 @@ func ReportLate(tx *txn.Tx, j *txn.Job, late *orrerypb.Forecast) {
 			Admin:    j.Def.Record.Admin,
 		})
 	}
-	if members != orrery.AudienceNone {
+	if members != job.AudienceNone {
 		Outbox(tx).Add(&orrerypb.Notification{
 			Kind:     NotificationLate,
 			Job:      j.Name,

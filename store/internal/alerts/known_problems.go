@@ -8,8 +8,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
@@ -40,14 +41,14 @@ var acknowledgeProblemCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.A
 			return tx.CheckAdmin()
 		}
 		if !command.GetWithdraw() {
-			return tx.CheckRole(orrery.RoleRun, command.GetScope(), nil)
+			return tx.CheckRole(access.RoleRun, command.GetScope(), nil)
 		}
 		known := loadKnownProblem(tx.KV, command.Id)
-		unknown := orrery.Errorf(orrery.NotFound, "problem %q is not acknowledged", command.Id)
+		unknown := check.Errorf(check.NotFound, "problem %q is not acknowledged", command.Id)
 		if !hasAcknowledgement(known) {
 			return unknown
 		}
-		return tx.CheckRole(orrery.RoleRun, known.Acknowledgement.Scope, unknown)
+		return tx.CheckRole(access.RoleRun, known.Acknowledgement.Scope, unknown)
 	},
 	Apply: acknowledgeProblem,
 	Audit: func(_ *txn.Tx, command *orrerypb.AcknowledgeProblem, _ *orrerypb.Answer) *orrerypb.AuditRecord {
@@ -85,7 +86,7 @@ func acknowledgeProblem(tx *txn.Tx, command *orrerypb.AcknowledgeProblem) *orrer
 		return p.Id == command.Id || !hasAcknowledgement(p) || p.Acknowledgement.Scope != command.Scope
 	})
 	if len(others) >= maxKnownProblems {
-		return apply.Refuse(orrery.Conflict,
+		return apply.Refuse(check.Conflict,
 			"%d problems are acknowledged, the maximum: withdraw one first", len(others))
 	}
 	lasting := command.ForNs != 0

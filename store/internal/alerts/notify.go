@@ -3,9 +3,10 @@ package alerts
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -49,7 +50,7 @@ func NotifyStart(tx *txn.Tx, x *txn.Execution) {
 
 // NotifyEnd queues the wanted notifications that an execution has ended. The execution must not be a skip. end is the
 // result of [RecordEnd].
-func NotifyEnd(tx *txn.Tx, x *txn.Execution, end orrery.Occasion) {
+func NotifyEnd(tx *txn.Tx, x *txn.Execution, end job.Occasion) {
 	switch {
 	case !tx.Has(feature.StartNotices):
 		Outbox(tx).Add(&orrerypb.Notification{
@@ -62,12 +63,12 @@ func NotifyEnd(tx *txn.Tx, x *txn.Execution, end orrery.Occasion) {
 	case tx.Has(feature.QuietMarks) && onlyRestatesFailure(x):
 		return
 	case tx.Has(feature.Alerts):
-		notifyOccasion(tx, x, NotificationAfter, orrery.Reason(x.Reason), end)
+		notifyOccasion(tx, x, NotificationAfter, execution.Reason(x.Reason), end)
 		return
 	}
 	// Versions 2 to 4 choose the receivers by the outcome alone.
 	notify := x.Def.Job.Notify
-	own, members := notify.NotifiesEnd(Subscriptions(tx, x.Scope), orrery.Outcome(x.Outcome))
+	own, members := notify.NotifiesEnd(Subscriptions(tx, x.Scope), execution.Outcome(x.Outcome))
 	if own {
 		Enqueue(tx, x, &orrerypb.Notification{
 			Kind:    NotificationAfter,
@@ -83,23 +84,23 @@ func NotifyEnd(tx *txn.Tx, x *txn.Execution, end orrery.Occasion) {
 // onlyRestatesFailure reports whether x is a repair that has run nothing, and fails only because items are still
 // undone, as when a person marks one of two failed items as done.
 func onlyRestatesFailure(x *txn.Execution) bool {
-	return x.Repairs != 0 && x.Reason == string(orrery.ReasonIncomplete) && !work.HasStarted(x.ExecutionRecord)
+	return x.Repairs != 0 && x.Reason == string(execution.ReasonIncomplete) && !work.HasStarted(x.ExecutionRecord)
 }
 
 // notifyOccasion queues a notification about an execution for the job's own webhook and for the shared receivers, each
 // only if it wants to hear of the occasion. It reports whether anything was queued.
-func notifyOccasion(tx *txn.Tx, x *txn.Execution, kind string, reason orrery.Reason, o orrery.Occasion) bool {
+func notifyOccasion(tx *txn.Tx, x *txn.Execution, kind string, reason execution.Reason, o job.Occasion) bool {
 	own, members := receivers(tx.Meta, &x.Def.Job, Subscriptions(tx, x.Scope), o)
 	if own {
 		Enqueue(tx, x, &orrerypb.Notification{
 			Kind:     kind,
 			Reason:   string(reason),
 			Webhook:  x.Def.Record.Job.Notify.After,
-			Recovers: uint32(o.Recovers &^ jobs.NewsStuck),
+			Recovers: uint32(o.Recovers &^ job.NewsStuck),
 		})
 	}
 	mailsOutput := kind == NotificationAfter && x.Def.Job.Notify.Output && hasOutput(tx, x)
-	if members != orrery.AudienceNone || mailsOutput {
+	if members != job.AudienceNone || mailsOutput {
 		Enqueue(tx, x, &orrerypb.Notification{
 			Kind:        kind,
 			Reason:      string(reason),
@@ -108,7 +109,7 @@ func notifyOccasion(tx *txn.Tx, x *txn.Execution, kind string, reason orrery.Rea
 			MailsOutput: mailsOutput,
 		})
 	}
-	return own || members != orrery.AudienceNone
+	return own || members != job.AudienceNone
 }
 
 // hasOutput reports whether the last attempt of any slot has printed something. That of a failure always has: its reason.
@@ -118,17 +119,17 @@ func hasOutput(tx *txn.Tx, x *txn.Execution) bool {
 	})
 }
 
-// receivers is [orrery.Job.Receivers] by the rules of the state's version.
+// receivers is [job.Job.Receivers] by the rules of the state's version.
 func receivers(
-	meta *orrerypb.StateMeta, job *orrery.Job, cluster orrery.ClusterNotify, o orrery.Occasion,
-) (own bool, members orrery.Audience) {
+	meta *orrerypb.StateMeta, j *job.Job, cluster job.ClusterNotify, o job.Occasion,
+) (own bool, members job.Audience) {
 	switch {
 	case feature.Has(meta.Version, feature.StuckAlways):
-		return job.Receivers(cluster, o)
+		return j.Receivers(cluster, o)
 	case feature.Has(meta.Version, feature.MissedAlerts):
-		return jobs.FormerReceivers(*job, cluster, o)
+		return job.FormerReceivers(*j, cluster, o)
 	}
-	return job.Notify.Receivers(cluster, o)
+	return j.Notify.Receivers(cluster, o)
 }
 
 // Enqueue completes n with the identity and a summary of the execution, and adds n to the outbox. The notification can
@@ -155,15 +156,15 @@ func Outbox(tx *txn.Tx) notices.Outbox {
 
 // Subscriptions returns which notifications the shared receivers want about the jobs of a scope. It combines the
 // cluster's settings, the receivers that are stored as secrets, and the scope's own receivers.
-func Subscriptions(tx *txn.Tx, scope string) orrery.ClusterNotify {
+func Subscriptions(tx *txn.Tx, scope string) job.ClusterNotify {
 	return subscriptionsIn(tx.State, tx.KV, tx.Meta, scope)
 }
 
 // subscriptionsIn is [Subscriptions] without a transaction, so that queries can use it.
-func subscriptionsIn(s *txn.State, t *kv.Tx, meta *orrerypb.StateMeta, scope string) orrery.ClusterNotify {
+func subscriptionsIn(s *txn.State, t *kv.Tx, meta *orrerypb.StateMeta, scope string) job.ClusterNotify {
 	// Receivers that are stored as secrets want the same notifications as a scope's receivers, so treat them as a
 	// scope.
-	var cluster orrery.Scope
+	var cluster access.Scope
 	if feature.Has(meta.Version, feature.Receivers) && t.Count(records.Secrets.Prefix) > 0 {
 		cluster.Notify = secrets.ReceiverServices(t)
 	}

@@ -1,8 +1,8 @@
 package alerts
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
@@ -20,8 +20,8 @@ func StartSlowTimer(tx *txn.Tx, x *txn.Execution) {
 		return
 	}
 	notify := x.Def.Job.Notify
-	own, members := notify.Receivers(Subscriptions(tx, x.Scope), orrery.Occasion{News: orrery.NewsSlow})
-	if !own && members == orrery.AudienceNone {
+	own, members := notify.Receivers(Subscriptions(tx, x.Scope), job.Occasion{News: job.NewsSlow})
+	if !own && members == job.AudienceNone {
 		return
 	}
 	if after, usual := notify.Slow(spans.UsualMaximum(tx.Job(x.Uid).JobState)); after > 0 {
@@ -46,9 +46,9 @@ func reportSlow(tx *txn.Tx, command *orrerypb.Slow) *orrerypb.Answer {
 	}
 	x.Watch.Slow = true
 	tx.SaveExecution(x)
-	addTrouble(tx, tx.Job(x.Uid), orrery.NewsSlow)
+	addTrouble(tx, tx.Job(x.Uid), job.NewsSlow)
 	tx.EmitExecution(x, &orrerypb.Event{Kind: event.Slow, ForNs: x.Watch.ForNs})
-	notifyOccasion(tx, x, NotificationSlow, "", orrery.Occasion{News: orrery.NewsSlow})
+	notifyOccasion(tx, x, NotificationSlow, "", job.Occasion{News: job.NewsSlow})
 	return apply.Changed()
 }
 
@@ -58,7 +58,7 @@ func otherIsSlowOrStuck(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	if otherIsStuck(tx, j, x) {
 		return true
 	}
-	if orrery.News(j.Trouble)&orrery.NewsSlow == 0 {
+	if job.News(j.Trouble)&job.NewsSlow == 0 {
 		return false
 	}
 	for _, id := range load.OpenIDs(tx.KV, j.Uid) {

@@ -3,10 +3,9 @@ package alerts
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -46,7 +45,7 @@ func reportStuck(tx *txn.Tx, command *orrerypb.Stuck) *orrerypb.Answer {
 		return apply.Unchanged()
 	}
 	j.Stuck = command
-	addTrouble(tx, j, jobs.NewsStuck)
+	addTrouble(tx, j, job.NewsStuck)
 	tx.EmitExecution(x, &orrerypb.Event{Kind: attention.EventStuck})
 	Enqueue(tx, x, &orrerypb.Notification{Kind: attention.EventStuck, Stuck: command})
 	return apply.Changed()
@@ -56,8 +55,8 @@ func reportStuck(tx *txn.Tx, command *orrerypb.Stuck) *orrerypb.Answer {
 // alerts, and no execution of the job that was reported earlier is still stuck.
 func ShouldReportStuck(s *txn.State, t *kv.Tx, j *orrerypb.JobState, x *orrerypb.ExecutionRecord) bool {
 	cluster := subscriptionsIn(s, t, s.Meta, x.Scope)
-	_, members := receivers(s.Meta, &s.Definition(t, x.Uid, x.JobVersion).Job, cluster, orrery.Occasion{News: jobs.NewsStuck})
-	return members == orrery.AudienceAll && stuckRun(t, j) == 0
+	_, members := receivers(s.Meta, &s.Definition(t, x.Uid, x.JobVersion).Job, cluster, job.Occasion{News: job.NewsStuck})
+	return members == job.AudienceAll && stuckRun(t, j) == 0
 }
 
 // stuckRun returns the id of the job's execution that was reported as stuck and still is, or 0. If the report was
@@ -76,7 +75,7 @@ func stuckRun(t *kv.Tx, j *orrerypb.JobState) (id uint64) {
 
 // otherIsStuck reports whether an open execution of the job, other than x, was reported as stuck.
 func otherIsStuck(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
-	if orrery.News(j.Trouble)&jobs.NewsStuck == 0 {
+	if job.News(j.Trouble)&job.NewsStuck == 0 {
 		return false
 	}
 	id := stuckRun(tx.KV, j.JobState)

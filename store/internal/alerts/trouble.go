@@ -3,9 +3,10 @@ package alerts
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
@@ -25,25 +26,25 @@ var Commands = []txn.Command{
 // execution has completed work that was undone or late.
 //
 // Call RecordEnd before [stats.CountEnd], because the trouble may be inferred from the job's previous outcome.
-func RecordEnd(tx *txn.Tx, j *txn.Job, x *txn.Execution, settled bool) orrery.Occasion {
-	o := orrery.Occasion{Ended: orrery.Outcome(x.Outcome)}
-	if !tx.Has(feature.Alerts) || o.Ended == orrery.OutcomeSkipped {
+func RecordEnd(tx *txn.Tx, j *txn.Job, x *txn.Execution, settled bool) job.Occasion {
+	o := job.Occasion{Ended: execution.Outcome(x.Outcome)}
+	if !tx.Has(feature.Alerts) || o.Ended == execution.OutcomeSkipped {
 		return o
 	}
 	switch outdated := stats.IsOutdated(tx, j, x); {
 	case outdated && facts.IsFailure(x.Outcome):
-		o.News = orrery.NewsFailure
+		o.News = job.NewsFailure
 	case outdated: // a newer run has already determined the job's trouble
 	case facts.IsFailure(x.Outcome):
-		o.News = orrery.NewsFailure
+		o.News = job.NewsFailure
 		if len(x.Slots) == 0 && x.Progress == nil && !x.Missed && x.Problem == "" {
-			o.News |= orrery.NewsMissed // the execution failed without ever starting
+			o.News |= job.NewsMissed // the execution failed without ever starting
 		}
 		addTrouble(tx, j, o.News)
 	case x.Backfill != 0 && tx.Has(feature.Holds) && !settled:
 		// A backfill's run for one date is no recovery from a problem on another date.
 		addTrouble(tx, j, 0)
-	case o.Ended == orrery.OutcomeSucceeded && !otherIsSlowOrStuck(tx, j, x) && !tx.Knob("forget-trouble"):
+	case o.Ended == execution.OutcomeSucceeded && !otherIsSlowOrStuck(tx, j, x) && !tx.Knob("forget-trouble"):
 		o.Recovers = tryRecover(tx, j)
 	}
 	return o
@@ -52,7 +53,7 @@ func RecordEnd(tx *txn.Tx, j *txn.Job, x *txn.Execution, settled bool) orrery.Oc
 // addTrouble adds problems to a job's trouble, and saves the job. A new problem also ends the job's status as
 // dismissed. With news 0, it only stores the trouble that the job's latest outcome implies, so that the trouble
 // survives the next outcome.
-func addTrouble(tx *txn.Tx, j *txn.Job, news orrery.News) {
+func addTrouble(tx *txn.Tx, j *txn.Job, news job.News) {
 	j.Trouble = uint32(facts.TroubleOf(j.JobState) | news)
 	j.Dismissed = j.Dismissed && news == 0
 	tx.SaveJob(j)
@@ -60,7 +61,7 @@ func addTrouble(tx *txn.Tx, j *txn.Job, news orrery.News) {
 
 // tryRecover clears a job's trouble after a success, and returns the problems that have ended. While the job is late
 // or has undone work, the trouble stays and the result is 0.
-func tryRecover(tx *txn.Tx, j *txn.Job) (problems orrery.News) {
+func tryRecover(tx *txn.Tx, j *txn.Job) (problems job.News) {
 	if !tx.Has(feature.Owed) {
 		j.Late = nil
 	}
@@ -103,12 +104,12 @@ const MissedAgain = 20 * time.Hour
 // Typical misses are a due time that passed without a catch-up, and a run that found no member or passed its start
 // deadline. An ordinary skip by the overlap policy is no miss: if the blocking execution is slow, that has its own
 // alert.
-func ReportMissed(tx *txn.Tx, j *txn.Job, x *txn.Execution, reason orrery.Reason) {
+func ReportMissed(tx *txn.Tx, j *txn.Job, x *txn.Execution, reason execution.Reason) {
 	if !tx.Has(feature.Alerts) || x.Missed || x.Backfill != 0 {
 		return
 	}
 	x.Missed = true
-	addTrouble(tx, j, orrery.NewsMissed)
+	addTrouble(tx, j, job.NewsMissed)
 	tx.EmitExecution(x, &orrerypb.Event{
 		Kind:        event.Missed,
 		Reason:      string(reason),
@@ -118,7 +119,7 @@ func ReportMissed(tx *txn.Tx, j *txn.Job, x *txn.Execution, reason orrery.Reason
 	if j.MissedNs != 0 && tx.At-j.MissedNs < int64(MissedAgain) {
 		return
 	}
-	if notifyOccasion(tx, x, NotificationMissed, reason, orrery.Occasion{News: orrery.NewsMissed}) {
+	if notifyOccasion(tx, x, NotificationMissed, reason, job.Occasion{News: job.NewsMissed}) {
 		j.MissedNs = tx.At
 		tx.SaveJob(j)
 	}
@@ -128,6 +129,6 @@ func ReportMissed(tx *txn.Tx, j *txn.Job, x *txn.Execution, reason orrery.Reason
 // those members delay the job's recovery. The caller saves the execution.
 func ReportAway(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	if tx.Has(feature.AwayAlerts) && items.Count(x.Others, items.Away.Is) > 0 {
-		ReportMissed(tx, j, x, orrery.Reason(items.ReasonAway))
+		ReportMissed(tx, j, x, execution.Reason(items.ReasonAway))
 	}
 }

@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -78,9 +79,9 @@ func TestAnEmptyBodyHasItsRow(t *testing.T) {
 
 func TestAdminOnlyDemandsTheWholeCluster(t *testing.T) {
 	row := Declare(complete())
-	for scope, want := range map[string]orrery.Code{"shop": orrery.Forbidden, orrery.AllScopes: ""} {
-		c := &Context{Rights: orrery.Rights{scope: orrery.RoleAdmin}}
-		if err := row.Permit(c, &orrerypb.Fire{}); orrery.CodeOf(err) != want {
+	for scope, want := range map[string]check.Code{"shop": check.Forbidden, access.AllScopes: ""} {
+		c := &Context{Rights: access.Rights{scope: access.RoleAdmin}}
+		if err := row.Permit(c, &orrerypb.Fire{}); check.CodeOf(err) != want {
 			t.Errorf("an admin of %s: %v, want the code %q", scope, err, want)
 		}
 	}

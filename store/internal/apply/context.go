@@ -3,7 +3,7 @@
 package apply
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -21,7 +21,7 @@ type Context struct {
 	At      int64            // its stamp, in Unix nanoseconds: Apply reads no clock
 	Request string           // its request id; "": it is not retried
 	Author  *orrerypb.Author // nil: the cluster itself
-	Rights  orrery.Rights    // of that author
+	Rights  access.Rights    // of that author
 	Scope   string           // of what it changes, for its audit row; see [Context.CheckRole]
 	Moved   Move             // see [Context.NoteMove]
 
@@ -57,8 +57,8 @@ func (c *Context) Emit(e *orrerypb.Event) {
 // CheckRole checks that the author has a role in a scope, and records the scope for the audit log. If the author may
 // not even read that scope, it returns errIfInvisible instead, which must not reveal the object. A nil errIfInvisible
 // means that there is nothing to conceal.
-func (c *Context) CheckRole(role orrery.Role, scope string, errIfInvisible error) error {
-	if c.Rights.May(role, scope) || c.Rights.May(orrery.RoleRead, scope) || errIfInvisible == nil {
+func (c *Context) CheckRole(role access.Role, scope string, errIfInvisible error) error {
+	if c.Rights.May(role, scope) || c.Rights.May(access.RoleRead, scope) || errIfInvisible == nil {
 		c.Scope = scope
 		return c.Rights.Check(role, scope)
 	}
@@ -66,7 +66,7 @@ func (c *Context) CheckRole(role orrery.Role, scope string, errIfInvisible error
 }
 
 // CheckAdmin checks that the author has the role admin in the whole cluster.
-func (c *Context) CheckAdmin() error { return c.CheckRole(orrery.RoleAdmin, "", nil) }
+func (c *Context) CheckAdmin() error { return c.CheckRole(access.RoleAdmin, "", nil) }
 
 // Move says that a write has taken something out of a scope, which gets an audit row for that. The zero value is none.
 type Move struct {

@@ -3,7 +3,7 @@ package archive
 import (
 	"cmp"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/formerscope"
 	"github.com/orrery-scheduler/orrery/internal/gap"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -43,7 +43,7 @@ const (
 
 // Reader is who lists the outbox.
 type Reader struct {
-	orrery.Rights
+	access.Rights
 	Former formerscope.List
 }
 
@@ -82,12 +82,12 @@ func selects(reader Reader, req *orrerypb.ListArchiveRowsRequest, row string) bo
 	case req.Audit:
 		entry := peek.Bytes(row, rowAudit)
 		ofJob := req.Job == "" || peek.Bytes(entry, auditJob) == req.Job
-		return entry != "" && ofJob && reader.May(orrery.RoleRead, peek.Bytes(entry, auditScope))
+		return entry != "" && ofJob && reader.May(access.RoleRead, peek.Bytes(entry, auditScope))
 	}
 	x := peek.Bytes(row, rowExecution)
 	ofJob := selectsJob(req, peek.Bytes(x, executionJob), peek.Number(x, executionUID))
 	hasID := req.Execution == 0 || peek.Number(x, executionID) == req.Execution
-	return x != "" && ofJob && hasID && reader.May(orrery.RoleRead, peek.Bytes(x, executionScope))
+	return x != "" && ofJob && hasID && reader.May(access.RoleRead, peek.Bytes(x, executionScope))
 }
 
 func selectsJob(req *orrerypb.ListArchiveRowsRequest, name string, uid uint64) bool {

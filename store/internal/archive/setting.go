@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gap"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -47,7 +47,7 @@ func (w Writer) set(command *orrerypb.SetArchive) *orrerypb.Answer {
 	case to == nil:
 		return w.delete()
 	case to.Url == "":
-		return apply.Refuse(orrery.Invalid, "the archive has no url")
+		return apply.Refuse(check.Invalid, "the archive has no url")
 	case w.Has(feature.ArchiveID):
 		return w.setByIdentity(command)
 	case proto.Equal(to, w.Meta.Archive.GetLocation()):
@@ -226,7 +226,7 @@ func (w Writer) setByURL(to *orrerypb.ArchiveLocation) *orrerypb.Answer {
 }
 
 func refuseWithoutArchive() *orrerypb.Answer {
-	return apply.Refuse(orrery.NotFound, "the cluster has no archive")
+	return apply.Refuse(check.NotFound, "the cluster has no archive")
 }
 
 // delete turns the archive off. It also settles what a restore has left open: the cluster does without an archive, and

@@ -3,9 +3,9 @@ package attempts
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
@@ -54,7 +54,7 @@ func PinSlots(tx *txn.Tx, x *txn.Execution) {
 	} else {
 		for i, member := range x.Members {
 			x.Slots = append(x.Slots, &orrerypb.SlotRecord{
-				State:        uint32(orrery.StateBackoff),
+				State:        uint32(execution.StateBackoff),
 				Member:       member,
 				BackoffSetNs: tx.At,
 				BackoffTerm:  tx.State.Term,
@@ -114,7 +114,7 @@ func awaitsAttempt(tx *txn.Tx, x *txn.Execution, s *orrerypb.SlotAssignment) boo
 		return false
 	}
 	slot := tx.Slot(x, int(s.Slot))
-	return slot.State == uint32(orrery.StateBackoff) && s.N == slot.N+1
+	return slot.State == uint32(execution.StateBackoff) && s.N == slot.N+1
 }
 
 // beginAttempt assigns the next attempt of a slot to a member, and clears what the previous attempt has left in the
@@ -125,7 +125,7 @@ func beginAttempt(tx *txn.Tx, x *txn.Execution, i int, place *orrerypb.Place) {
 	slot.N++
 	slot.Handed = nil
 	slot.ResultsCut = false
-	slot.State = uint32(orrery.StateRunning)
+	slot.State = uint32(execution.StateRunning)
 	slot.Orphaned = false
 	slot.PassedTurn = false
 	slot.Fence = nextFence(tx, slot)
@@ -148,7 +148,7 @@ func beginAttempt(tx *txn.Tx, x *txn.Execution, i int, place *orrerypb.Place) {
 	tx.SaveSlot(x, i)
 	tx.EmitAttempt(x, i, attempt, &orrerypb.Event{
 		Kind: event.AttemptAssigned, Incarnation: slot.Incarnation, Cause: x.Cause, DueNs: x.DueNs,
-		Call: x.Def != nil && !jobs.TakesSlot(&x.Def.Job),
+		Call: x.Def != nil && !job.TakesSlot(&x.Def.Job),
 	})
 }
 

@@ -17,10 +17,4 @@
 // the execution closes is decided by package life.
 //
 // Begin with [CreateSlots] and [AssignNext], and then read [AdvanceSlots] for fan-outs.
-//
-// The package assigns these fields of ExecutionRecord, in stored records or in copies:
-//
-//	Absent AbsentCount ByIndex HandOver Lacking OfMembers Others Progress Ready
-//	ReadyNs Reason Refusals Rerun Revision Slots StartNotified StartedNs Total
-//	Watch
 package attempts

@@ -3,7 +3,7 @@ package attempts
 import (
 	"cmp"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -21,7 +21,7 @@ func BackOff(tx *txn.Tx, x *txn.Execution, i int) {
 		AdvanceSlots(tx, x)
 		return
 	}
-	slot.State = uint32(orrery.StateBackoff)
+	slot.State = uint32(execution.StateBackoff)
 	last := facts.LastAttempt(slot)
 	// A resumed attempt was declared lost earlier. The back-off that began with that loss continues.
 	if !last.Resumed {
@@ -50,19 +50,19 @@ func LongestAsked(def *defs.Definition) int64 { return int64(def.Job.Retry.Backo
 
 // CloseSlot gives a slot its outcome. The caller must then call [life.CloseIfDone], because the slot may have been the
 // execution's last open slot.
-func CloseSlot(tx *txn.Tx, x *txn.Execution, i int, outcome orrery.Outcome) {
+func CloseSlot(tx *txn.Tx, x *txn.Execution, i int, outcome execution.Outcome) {
 	slot := tx.Slot(x, i)
-	slot.State = uint32(orrery.StateClosed)
+	slot.State = uint32(execution.StateClosed)
 	slot.Outcome = uint32(outcome)
 	tx.SaveSlot(x, i)
 }
 
 // CloseWaiting closes all slots that wait for a first attempt or a retry, with the given outcome. Running slots stay
 // open, and late slots that wait are removed.
-func CloseWaiting(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome) {
+func CloseWaiting(tx *txn.Tx, x *txn.Execution, outcome execution.Outcome) {
 	DropLateSlots(x)
 	for i, slot := range tx.Slots(x) {
-		if slot.State == uint32(orrery.StateBackoff) || slot.State == uint32(orrery.StateQueued) {
+		if slot.State == uint32(execution.StateBackoff) || slot.State == uint32(execution.StateQueued) {
 			CloseSlot(tx, x, i, outcome)
 		}
 	}
@@ -73,13 +73,13 @@ func CloseWaiting(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome) {
 func CancelSlot(tx *txn.Tx, x *txn.Execution, i int) {
 	slot := tx.Slot(x, i)
 	slot.Cancelling = true
-	if slot.State != uint32(orrery.StateRunning) {
-		CloseSlot(tx, x, i, orrery.OutcomeCancelled)
+	if slot.State != uint32(execution.StateRunning) {
+		CloseSlot(tx, x, i, execution.OutcomeCancelled)
 		return
 	}
 	tx.SaveSlot(x, i)
 	attempt := &orrerypb.AttemptRecord{
-		N: slot.N, Fence: slot.Fence, Member: slot.Member, Reason: string(orrery.ReasonUser),
+		N: slot.N, Fence: slot.Fence, Member: slot.Member, Reason: string(execution.ReasonUser),
 	}
 	tx.EmitAttempt(x, i, attempt, &orrerypb.Event{Kind: event.Cancelling})
 }
@@ -89,7 +89,7 @@ func CancelSlot(tx *txn.Tx, x *txn.Execution, i int) {
 func GiveUpWaiting(tx *txn.Tx, x *txn.Execution) {
 	DropLateSlots(x)
 	for i, slot := range x.Slots {
-		if slot.State == uint32(orrery.StateBackoff) {
+		if slot.State == uint32(execution.StateBackoff) {
 			giveUpSlot(tx, x, i)
 		}
 	}
@@ -116,7 +116,7 @@ func GiveUpAbsent(tx *txn.Tx, x *txn.Execution, slots []*orrerypb.SlotAssignment
 func TakeOver(tx *txn.Tx, x *txn.Execution, i int, by uint64) {
 	slot := tx.Slot(x, i)
 	slot.TakenOverBy = by
-	if slot.State == uint32(orrery.StateRunning) {
+	if slot.State == uint32(execution.StateRunning) {
 		tx.SaveSlot(x, i)
 		return
 	}
@@ -130,10 +130,10 @@ func Spare(tx *txn.Tx, x *txn.Execution, i int, by uint64, member string) {
 	slot := tx.Slot(x, i)
 	slot.TakenOverBy = by
 	slot.Member = member
-	CloseSlot(tx, x, i, orrery.OutcomeSucceeded)
+	CloseSlot(tx, x, i, execution.OutcomeSucceeded)
 }
 
 // giveUpSlot closes a waiting slot with the outcome of its last attempt, or as lost if it had no attempt.
 func giveUpSlot(tx *txn.Tx, x *txn.Execution, i int) {
-	CloseSlot(tx, x, i, cmp.Or(orrery.Outcome(facts.LastAttempt(tx.Slot(x, i)).GetOutcome()), orrery.OutcomeLost))
+	CloseSlot(tx, x, i, cmp.Or(execution.Outcome(facts.LastAttempt(tx.Slot(x, i)).GetOutcome()), execution.OutcomeLost))
 }

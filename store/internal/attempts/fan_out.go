@@ -3,11 +3,11 @@ package attempts
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/items"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
@@ -59,7 +59,7 @@ func AdvanceSlots(tx *txn.Tx, x *txn.Execution) {
 	if p.Waiting+p.Due > 0 && failedTooOften(tx, x) && slices.ContainsFunc(tx.Slots(x), AwaitsFirstAttempt) {
 		for i, slot := range tx.Slots(x) {
 			if AwaitsFirstAttempt(slot) {
-				CloseSlot(tx, x, i, orrery.OutcomeSkipped)
+				CloseSlot(tx, x, i, execution.OutcomeSkipped)
 			}
 		}
 		p.Stopped = true
@@ -67,7 +67,7 @@ func AdvanceSlots(tx *txn.Tx, x *txn.Execution) {
 	}
 	// makeDue updates the counts in p, which ends the loop when the window is full.
 	for ; p.Held == "" && p.Waiting > 0 && p.Due < MaxDue && p.Due+p.Running+p.Backoff < p.Parallel; p.Next++ {
-		if tx.Slot(x, int(p.Next)).State == uint32(orrery.StateQueued) {
+		if tx.Slot(x, int(p.Next)).State == uint32(execution.StateQueued) {
 			makeDue(tx, x, int(p.Next))
 		}
 	}
@@ -76,7 +76,7 @@ func AdvanceSlots(tx *txn.Tx, x *txn.Execution) {
 
 // AwaitsFirstAttempt reports whether a slot is open and has had no attempt.
 func AwaitsFirstAttempt(slot *orrerypb.SlotRecord) bool {
-	return slot.N == 0 && slot.State != uint32(orrery.StateClosed)
+	return slot.N == 0 && slot.State != uint32(execution.StateClosed)
 }
 
 // setWindow sets how many slots of a fan-out may be in progress at once. With a canary, a few slots run first, and the
@@ -87,7 +87,7 @@ func setWindow(tx *txn.Tx, x *txn.Execution) {
 	if len(x.DoneElsewhere) > 0 { // otherwise no slot is spared, and none needs to be loaded
 		succeeded -= CountSpared(tx.Slots(x))
 	}
-	size, canary := jobs.Window(&x.Def.Job, int(x.Total), succeeded)
+	size, canary := job.Window(&x.Def.Job, int(x.Total), succeeded)
 	p.Parallel = uint32(size)
 	p.Canary = canary
 	if tx.Knob("too-many-items") {
@@ -108,7 +108,7 @@ func CountSpared(slots []*orrerypb.SlotRecord) (n int) {
 // failedTooOften reports whether a fan-out must start no further slots: as many slots have failed as stop_after allows,
 // or any slot has failed during the canary.
 func failedTooOften(tx *txn.Tx, x *txn.Execution) bool {
-	limit := jobs.FailureLimit(&x.Def.Job, int(x.Total))
+	limit := job.FailureLimit(&x.Def.Job, int(x.Total))
 	if x.Progress.Canary && !tx.Knob("ignore-canary-failure") {
 		limit = 1
 	}
@@ -118,7 +118,7 @@ func failedTooOften(tx *txn.Tx, x *txn.Execution) bool {
 // makeDue asks the leader to place a slot that has no attempt yet, or that has passed its turn.
 func makeDue(tx *txn.Tx, x *txn.Execution, i int) {
 	slot := tx.Slot(x, i)
-	slot.State = uint32(orrery.StateBackoff)
+	slot.State = uint32(execution.StateBackoff)
 	slot.BackoffSetNs = tx.At
 	slot.BackoffForNs = 0
 	slot.BackoffTerm = tx.State.Term
@@ -129,7 +129,7 @@ func makeDue(tx *txn.Tx, x *txn.Execution, i int) {
 // deferSlot is the inverse of [makeDue]: the slot waits until [AdvanceSlots] makes it due again.
 func deferSlot(tx *txn.Tx, x *txn.Execution, i int) {
 	slot := tx.Slot(x, i)
-	slot.State = uint32(orrery.StateQueued)
+	slot.State = uint32(execution.StateQueued)
 	slot.BackoffSetNs = 0
 	slot.BackoffTerm = 0
 	x.Progress.Next = min(x.Progress.Next, uint32(i))

@@ -3,9 +3,10 @@ package attempts
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
@@ -35,7 +36,7 @@ func addLateSlots(tx *txn.Tx, x *txn.Execution, first *orrerypb.Place) (absent [
 			continue
 		}
 		x.Slots = append(x.Slots, &orrerypb.SlotRecord{
-			State: uint32(orrery.StateBackoff), Member: member, Late: true,
+			State: uint32(execution.StateBackoff), Member: member, Late: true,
 			BackoffSetNs: tx.At, BackoffTerm: tx.State.Term,
 		})
 	}
@@ -46,7 +47,7 @@ func addLateSlots(tx *txn.Tx, x *txn.Execution, first *orrerypb.Place) (absent [
 // a job that uses ORRERY_INDEX or ORRERY_TOTAL, because the run has already divided its work among the members that
 // were present. It is also ruled out for an ephemeral job, which is removed when a run succeeds: dropping late slots to
 // let the next execution start could close the run as a success, and so remove the job at that moment.
-func takesLateMembers(tx *txn.Tx, job *orrery.Job) bool {
+func takesLateMembers(tx *txn.Tx, job *job.Job) bool {
 	return !job.Ephemeral && job.Placement(tx.State.Config()).Needs&placement.IndexVariables == 0
 }
 
@@ -90,6 +91,6 @@ func GiveUpLate(x *txn.Execution, slots []*orrerypb.SlotAssignment) (changed boo
 // AwaitsOnlyLate reports whether late slots of an execution wait, and all its other slots have closed.
 func AwaitsOnlyLate(x *txn.Execution) bool {
 	first := items.FirstAwaited(x.ExecutionRecord)
-	isOpen := func(slot *orrerypb.SlotRecord) bool { return slot.State != uint32(orrery.StateClosed) }
+	isOpen := func(slot *orrerypb.SlotRecord) bool { return slot.State != uint32(execution.StateClosed) }
 	return first < len(x.Slots) && !slices.ContainsFunc(x.Slots[:first], isOpen)
 }

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
@@ -92,7 +92,7 @@ func EndsUnstarted(tx *txn.Tx, x *txn.Execution) bool {
 // unless the job follows the parent item by item.
 func CheckHome(x *txn.Execution) error {
 	if host, byItem := chains.HostOf(x); len(host.GetRanOn()) > 1 && !byItem {
-		return orrery.Invalidf(
+		return check.Invalidf(
 			"member_of: %s %d ran on several members, such as %s and %s; keep it on one, or follow its items with each",
 			host.Job, host.Execution, host.RanOn[0], host.RanOn[1])
 	}

@@ -1,7 +1,7 @@
 package attempts
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -53,7 +53,7 @@ func keepResourcesForRoll(tx *txn.Tx, x *txn.Execution) {
 // resource that is nil or has no scope is open to all jobs.
 func CheckResourceScope(resource *orrerypb.Named, scope string) error {
 	if owner := resource.GetScope(); owner != "" && owner != scope {
-		return orrery.Invalidf(
+		return check.Invalidf(
 			"uses.%s: the resource belongs to another scope: expected one of the job's scope, or one without a scope",
 			resource.Name,
 		)

@@ -1,7 +1,7 @@
 package attempts
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -45,5 +45,5 @@ func TooLate(tx *txn.Tx, x *txn.Execution, step StartStep) bool {
 // start_deadline had passed. result may be nil.
 func MissedStart(tx *txn.Tx, result *orrerypb.Result) bool {
 	return tx.Has(feature.StartDeadline) &&
-		result.GetReason() == string(orrery.ReasonStartDeadline) && result.GetStartedNs() == 0
+		result.GetReason() == string(execution.ReasonStartDeadline) && result.GetStartedNs() == 0
 }

@@ -3,7 +3,7 @@ package attempts
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -29,7 +29,7 @@ func PassTurns(tx *txn.Tx, x *txn.Execution, slots []*orrerypb.SlotAssignment) (
 		}
 		for i := int(x.Progress.Next); i < int(x.Progress.Slots); i++ {
 			other := tx.Slot(x, i)
-			if other.State == uint32(orrery.StateQueued) && !slices.Contains(away, other.Item.GetHome()) {
+			if other.State == uint32(execution.StateQueued) && !slices.Contains(away, other.Item.GetHome()) {
 				tx.Slot(x, int(s.Slot)).PassedTurn = s.N > 1
 				deferSlot(tx, x, int(s.Slot))
 				makeDue(tx, x, i)
@@ -46,5 +46,5 @@ func PassTurns(tx *txn.Tx, x *txn.Execution, slots []*orrerypb.SlotAssignment) (
 
 // hasUnusedTurn reports whether a slot of a fan-out is due, and has had no attempt since it got its turn.
 func hasUnusedTurn(slot *orrerypb.SlotRecord) bool {
-	return slot.State == uint32(orrery.StateBackoff) && (slot.N == 0 || slot.PassedTurn)
+	return slot.State == uint32(execution.StateBackoff) && (slot.N == 0 || slot.PassedTurn)
 }

@@ -1,9 +1,9 @@
 package attempts
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
@@ -31,13 +31,14 @@ func Withdraw(tx *txn.Tx, x *txn.Execution, i int, reason string) (since int64) 
 		slot.Member = former.Member
 		slot.Fence = former.Fence
 	}
-	slot.State = uint32(orrery.StateBackoff)
+	slot.State = uint32(execution.StateBackoff)
 	slot.BackoffSetNs = tx.At
 	slot.BackoffForNs = 0
 	slot.BackoffTerm = tx.State.Term
 	tx.SaveSlot(x, i)
 	since = lacksMemberSince(tx, x) // reads StartedNs, which may be cleared next
-	if tx.Has(feature.Refusals) && reason == string(orrery.ReasonRefused) && x.Def != nil && jobs.RunsPods(&x.Def.Job) {
+	if tx.Has(feature.Refusals) && reason == string(execution.ReasonRefused) && x.Def != nil &&
+		job.RunsPods(&x.Def.Job) {
 		since = tx.At // it had a member all along, while its pod waited for Kubernetes
 	}
 	if !work.HasStarted(x.ExecutionRecord) {
@@ -62,7 +63,7 @@ func reviewWithdrawnSlot(tx *txn.Tx, x *txn.Execution, i int) {
 	case slot.N > 0: // a retry stays in back-off: stop_after and pauses only prevent first attempts
 	case failedTooOften(tx, x):
 		x.Progress.Stopped = true
-		CloseSlot(tx, x, i, orrery.OutcomeSkipped)
+		CloseSlot(tx, x, i, execution.OutcomeSkipped)
 	case x.Progress.Held != "":
 		deferSlot(tx, x, i)
 	default:
@@ -82,7 +83,7 @@ func lacksMemberSince(tx *txn.Tx, x *txn.Execution) int64 {
 		return tx.At
 	case !tx.Has(feature.Holds):
 		return max(x.DueNs, x.ReleasedNs)
-	case orrery.CauseKind(x.Cause) == orrery.CauseScheduled && x.StartedNs == x.CreatedNs:
+	case execution.CauseKind(x.Cause) == execution.CauseScheduled && x.StartedNs == x.CreatedNs:
 		return x.DueNs
 	}
 	return x.StartedNs

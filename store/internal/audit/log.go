@@ -8,7 +8,7 @@ package audit
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -99,10 +99,10 @@ var Commands = []apply.Row[Log]{apply.Declare(apply.Command[Log, *orrerypb.Note]
 	Since: feature.Audit,
 	Permit: func(l Log, note *orrerypb.Note) error {
 		if note.Action == ActionTestJob {
-			return l.CheckRole(orrery.RoleWrite, note.Scope, nil)
+			return l.CheckRole(access.RoleWrite, note.Scope, nil)
 		}
 		if l.Has(feature.ScopeNotes) {
-			return l.CheckRole(orrery.RoleAdmin, note.Scope, nil)
+			return l.CheckRole(access.RoleAdmin, note.Scope, nil)
 		}
 		return l.CheckAdmin()
 	},

@@ -3,7 +3,8 @@ package audit
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/formerscope"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -26,7 +27,7 @@ var (
 type Query struct {
 	KV     *kv.Tx
 	Meta   *orrerypb.StateMeta
-	Rights orrery.Rights
+	Rights access.Rights
 	Former formerscope.List
 
 	// FormerNames returns the names that a job had, if the reader sees it.
@@ -37,7 +38,7 @@ type Query struct {
 // Invalid.
 func (q Query) List(req *orrerypb.ListAuditRequest, r *orrerypb.Response) (err error) {
 	if req.ToNs != 0 && req.FromNs > req.ToNs {
-		return orrery.Invalidf("list: from %d is after to %d", req.FromNs, req.ToNs)
+		return check.Invalidf("list: from %d is after to %d", req.FromNs, req.ToNs)
 	}
 	if req.Completeness {
 		q.completeness(req.FromNs, r)
@@ -55,10 +56,10 @@ func (q Query) List(req *orrerypb.ListAuditRequest, r *orrerypb.Response) (err e
 			r.Audit = append(r.Audit, record)
 		},
 	}
-	if !q.Rights.May(orrery.RoleRead, orrery.AllScopes) {
+	if !q.Rights.May(access.RoleRead, access.AllScopes) {
 		l.Keep = append(l.Keep, func(row string) bool {
 			scope := peek.Bytes(row, rowScope)
-			return q.Rights.May(orrery.RoleRead, scope) && !q.Former.HidesAudit(scope, peek.Number(row, rowID))
+			return q.Rights.May(access.RoleRead, scope) && !q.Former.HidesAudit(scope, peek.Number(row, rowID))
 		})
 	}
 	if req.Job != "" {

@@ -3,7 +3,7 @@ package backup
 import (
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -73,7 +73,7 @@ func bookAgain(tx *txn.Tx, j *txn.Job, work *orrerypb.Accepted, former *orrerypb
 		b.Body = nil
 	}
 	if x := tx.Execution(former.GetContinues()); x != nil {
-		isStandIn := x.Outcome == uint32(orrery.OutcomeSkipped) && x.Repairs == 0
+		isStandIn := x.Outcome == uint32(execution.OutcomeSkipped) && x.Repairs == 0
 		if !isStandIn || (former.AtNs == b.AtNs && proto.Equal(former.Values, b.Values)) {
 			return
 		}

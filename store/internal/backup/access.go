@@ -3,14 +3,14 @@ package backup
 import (
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -51,7 +51,7 @@ func (r *restorer) restoreAccess(tx *txn.Tx) (tokens, workers []string) {
 			repeatRevocations(tx, r.witnesses, r.report)
 		}
 		tx.Meta.LastToken = max(tx.Meta.LastToken, r.witnesses.replaced.meta.GetLastToken())
-		tokens, workers = access.Revive(tx.KV, tx.At)
+		tokens, workers = auth.Revive(tx.KV, tx.At)
 		if !explicit {
 			keepCallerAccess(tx, r.witnesses, r.report, r.as.With.Caller)
 		}
@@ -74,7 +74,7 @@ func keepCallerAccess(tx *txn.Tx, w *witnesses, rep *report, caller *orrerypb.Au
 	replaced := w.replaced
 	if credential := replaced.access.Credential(caller); credential != nil {
 		raiseVersionFor(tx, w, feature.Scopes)
-		name := access.AddCredential(tx.KV, tx.Meta, credential)
+		name := auth.AddCredential(tx.KV, tx.Meta, credential)
 		kept := subject{restore.KindLogin, name}
 		if credential.Scope != "" {
 			kept = subject{restore.KindToken, credential.Scope + "/" + name}
@@ -90,13 +90,13 @@ func keepAdminEntry(tx *txn.Tx, w *witnesses, rep *report, caller *orrerypb.Auth
 		return
 	}
 	replaced := w.replaced
-	ref := defs.RefOf(wire.KindScope, orrery.AllScopes)
+	ref := defs.RefOf(wire.KindScope, access.AllScopes)
 	inBackup, inCluster := defs.Current(tx.State.Catalog, ref), defs.Current(replaced.catalog, ref)
 	scope := replaced.access.WithAdminEntry(inBackup, inCluster, caller)
 	if scope != nil {
 		raiseVersionFor(tx, w, feature.Scopes)
 		copyNamed(tx, scope)
-		rep.addSubject(restore.Keep, subject{restore.KindRoles, orrery.AllScopes}, restore.OfCaller)
+		rep.addSubject(restore.Keep, subject{restore.KindRoles, access.AllScopes}, restore.OfCaller)
 	}
 }
 
@@ -119,7 +119,7 @@ func keepClusterAccess(tx *txn.Tx, w *witnesses, rep *report) {
 	}
 	for _, ref := range defs.Refs(replaced.catalog, wire.KindScope) {
 		scope := defs.Current(replaced.catalog, ref)
-		if access.AdmitsPrograms(scope.Named.Team) {
+		if auth.AdmitsPrograms(scope.Named.Team) {
 			raiseVersionFor(tx, w, feature.Pipelines)
 		}
 		if len(scope.Named.Team.GetQuotas()) > 0 {
@@ -134,7 +134,7 @@ func keepClusterAccess(tx *txn.Tx, w *witnesses, rep *report) {
 func dropRoles(tx *txn.Tx, rep *report, ref string, reason restore.Reason) {
 	scope := proto.CloneOf(defs.Current(tx.State.Catalog, ref))
 	team := scope.GetNamed().GetTeam()
-	if len(team.GetRoles()) == 0 && !access.AdmitsPrograms(team) {
+	if len(team.GetRoles()) == 0 && !auth.AdmitsPrograms(team) {
 		return
 	}
 	team.Roles = nil
@@ -150,11 +150,11 @@ func repeatRevocations(tx *txn.Tx, w *witnesses, rep *report) {
 	for _, row := range restore.AuditIn(w.evidence) {
 		switch row.Action {
 		case action.RevokeToken:
-			if access.DropToken(tx.KV, row.Scope, row.About) {
+			if auth.DropToken(tx.KV, row.Scope, row.About) {
 				rep.addSubject(restore.Drop, subject{restore.KindToken, row.Scope + "/" + row.About}, restore.Revoked)
 			}
 		case action.RemoveMember, placement.ActionForgetWorker, placement.ActionResignWorker:
-			if access.VoidWorker(tx.KV, row.About, tx.At, row.Action != action.RemoveMember) {
+			if auth.VoidWorker(tx.KV, row.About, tx.At, row.Action != action.RemoveMember) {
 				rep.addSubject(restore.Drop, subject{restore.KindWorker, row.About}, restore.Revoked)
 			}
 		case action.PutScope, action.DeleteScope:

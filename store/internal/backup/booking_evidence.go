@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -97,7 +97,7 @@ func dismissIfDone(tx *txn.Tx, j *txn.Job, key string) {
 // a retry needs and the archived run lacks: secret values, and the body of a call or message. accepted may be nil.
 func withRequest(ended *orrerypb.Booking, accepted *orrerypb.Accepted) *orrerypb.Booking {
 	b, request := proto.CloneOf(ended), accepted.GetBooking()
-	if b.Outcome == uint32(orrery.OutcomeSucceeded) || !bookings.IsWaiting(request) {
+	if b.Outcome == uint32(execution.OutcomeSucceeded) || !bookings.IsWaiting(request) {
 		return b
 	}
 	if b.DueNs == 0 {
@@ -120,20 +120,20 @@ func adoptBooking(tx *txn.Tx, notes *bookingNotes, j *txn.Job, key string, b *or
 	switch {
 	case former == nil && !starts.MakeSpaceForBooking(tx):
 		return
-	case b.Execution != 0 && b.Outcome != uint32(orrery.OutcomeSucceeded) && isRetryOf(tx, former, b):
+	case b.Execution != 0 && b.Outcome != uint32(execution.OutcomeSucceeded) && isRetryOf(tx, former, b):
 		return
 	case former == nil, bookings.IsWaiting(former):
 		notes.addEnded(j.Uid, key, pick.If(b.Execution != 0, restore.HasRun, restore.Cancelled))
 	case former.Outcome == 0, !sameHistory, b.Execution < former.Execution:
 		return
-	case b.Execution == former.Execution && b.Outcome != uint32(orrery.OutcomeSucceeded) && !b.Dismissed:
+	case b.Execution == former.Execution && b.Outcome != uint32(execution.OutcomeSucceeded) && !b.Dismissed:
 		// The same execution is only news if it was dismissed, or has succeeded after all, as a lost execution can.
 		return
 	}
 	if b.Outcome == 0 { // the booking's execution was still open, and was not carried over
 		b.AtNs = tx.At
-		b.Outcome = uint32(orrery.OutcomeLost)
-		b.Reason = string(orrery.ReasonRestored)
+		b.Outcome = uint32(execution.OutcomeLost)
+		b.Reason = string(execution.ReasonRestored)
 	}
 	// A retry needs the booking's time and values. If the witness lacks them, take them from the backup.
 	if facts.IsFailure(b.Outcome) && b.DueNs == 0 && bookings.IsWaiting(former) && tx.Has(feature.BookingRetries) {
@@ -181,7 +181,7 @@ func (r *restorer) learnFromAudit(tx *txn.Tx) {
 			r.report.addBooking(restore.Drop, j.Name, n.key, restore.Since)
 		case last[n] == discarded:
 			discard := &orrerypb.Booking{
-				AtNs: tx.At, Outcome: uint32(orrery.OutcomeCancelled), Reason: string(orrery.ReasonUser),
+				AtNs: tx.At, Outcome: uint32(execution.OutcomeCancelled), Reason: string(execution.ReasonUser),
 				Continues: load.Booking(tx.KV, j.Uid, n.key).GetContinues(),
 			}
 			adoptBooking(tx, r.notes, j, n.key, discard, false)
@@ -210,7 +210,7 @@ func (r *restorer) learnFromRetries(tx *txn.Tx) {
 		switch key, b := bookings.OfRun(tx, x); {
 		case key == "":
 			r.report.addExecution(restore.Drop, x.ExecutionRecord, restore.Retried)
-			life.Close(tx, chains.NewRepair(tx, x), orrery.OutcomeLost, orrery.ReasonRestored)
+			life.Close(tx, chains.NewRepair(tx, x), execution.OutcomeLost, execution.ReasonRestored)
 		case b != nil:
 			r.doubtRetry(tx, chains.NewRepair(tx, x))
 		}
@@ -236,7 +236,7 @@ func (r *restorer) attachBooking(tx *txn.Tx, x *txn.Execution, seen *orrerypb.Ex
 func (r *restorer) doubtRetry(tx *txn.Tx, repair *txn.Execution) {
 	key, b := bookings.OfRun(tx, repair)
 	id := bookingID{repair.Uid, key}
-	life.StopAttempts(tx, repair, orrery.ReasonRestored)
+	life.StopAttempts(tx, repair, execution.ReasonRestored)
 	resetBooking(tx, tx.Job(id.uid), key, b, repair.ExecutionRecord)
 	r.notes.fates[id] = retried
 	r.notes.retried = append(r.notes.retried, id)

@@ -5,8 +5,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
@@ -201,7 +202,7 @@ func resetBooking(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking, x *or
 // canDecrypt reports whether the cluster can decrypt all secret parameters in values, which may be nil.
 func canDecrypt(opts restore.Options, values *orrerypb.Values) bool {
 	for name, sealed := range values.GetSealed() {
-		if opens := opts.Opens; opens != nil && !opens(orrery.SealedName(name), sealed) {
+		if opens := opts.Opens; opens != nil && !opens(option.SealedName(name), sealed) {
 			return false
 		}
 	}
@@ -246,7 +247,7 @@ func (r *restorer) settleTriggers(tx *txn.Tx) {
 func supersedeRuns(tx *txn.Tx, last uint64) {
 	var unsuccessful []uint64
 	tx.KV.Scan(records.Executions.Prefix, "", func(key, x string) bool {
-		if peek.Number(x, field.ExecutionOutcome) > uint64(orrery.OutcomeSucceeded) {
+		if peek.Number(x, field.ExecutionOutcome) > uint64(execution.OutcomeSucceeded) {
 			unsuccessful = append(unsuccessful, records.LastNumber(key))
 		}
 		return true
@@ -264,7 +265,7 @@ func supersedeRun(tx *txn.Tx, x *txn.Execution, last uint64) {
 	}
 	b := load.Booking(tx.KV, x.Uid, key)
 	latest := cmp.Or(b.GetExecution(), b.GetContinues())
-	isGuess := x.Reason == string(orrery.ReasonRestored) && tx.Has(feature.RestoredWork)
+	isGuess := x.Reason == string(execution.ReasonRestored) && tx.Has(feature.RestoredWork)
 	if latest > max(x.Id, last) || (isGuess && latest != 0 && latest != x.Id) {
 		bookings.Supersede(tx, x, latest)
 		owed.RemoveUndoneOf(tx, tx.Job(x.Uid), x)

@@ -7,8 +7,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
@@ -34,7 +35,7 @@ func (r *restorer) replayChains(tx *txn.Tx) {
 		case isSettled(guess):
 			r.replayAfterGuess(tx, guess, ends)
 			continue
-		case restore.IsInDoubt(first), guess.Outcome != uint32(orrery.OutcomeSkipped):
+		case restore.IsInDoubt(first), guess.Outcome != uint32(execution.OutcomeSkipped):
 			continue
 		default:
 			withdraw(tx, guess)
@@ -97,7 +98,7 @@ func (r *restorer) replayChain(tx *txn.Tx, ends []*orrerypb.ExecutionRecord) {
 			continue
 		}
 		if r.mayBeginChain(tx, j, seen) {
-			x := createWithID(tx, seen.Id, func() *txn.Execution { return tx.NewExecution(j, orrery.CauseKind(seen.Cause)) })
+			x := createWithID(tx, seen.Id, func() *txn.Execution { return tx.NewExecution(j, execution.CauseKind(seen.Cause)) })
 			x.CreatedNs = seen.CreatedNs
 			x.FirstCreatedNs = seen.FirstCreatedNs
 			seen = withRoot(seen, seen.Id)
@@ -152,7 +153,7 @@ func (w *witnesses) isUnfinished(tx *txn.Tx, ends []*orrerypb.ExecutionRecord) b
 		if last[x.Uid] != x || j == nil || j.Deleted {
 			continue
 		}
-		if x.Outcome != uint32(orrery.OutcomeSucceeded) {
+		if x.Outcome != uint32(execution.OutcomeSucceeded) {
 			return true
 		}
 		ended = append(ended, &orrerypb.Parent{Job: j.Name, Outcome: x.Outcome})
@@ -164,7 +165,7 @@ func (w *witnesses) isUnfinished(tx *txn.Tx, ends []*orrerypb.ExecutionRecord) b
 		for _, uid := range load.ChildIDs(tx.KV, parent.Job) {
 			child := tx.Job(uid).Def.Job
 			_, follows := chains.MatchNeeds(child, ended)
-			if follows && last[uid] == nil && child.History != orrery.NoHistory {
+			if follows && last[uid] == nil && child.History != job.NoHistory {
 				return true
 			}
 		}
@@ -210,7 +211,7 @@ func (r *restorer) skipUnknownChildren(tx *txn.Tx, mayRun func(key string) bool)
 			if x.Owed || !isMadeUp {
 				life.SkipInDoubt(tx, j, x)
 			} else {
-				life.Skip(tx, x, orrery.ReasonRestored, 0)
+				life.Skip(tx, x, execution.ReasonRestored, 0)
 			}
 		}
 	}

@@ -26,13 +26,4 @@
 //
 // The package reads neither files nor the archive: the caller provides both states and the archive's evidence. Evidence
 // that comes after the restore arrives in the package's only command, [LearnCommand].
-//
-// The package assigns these fields of ExecutionRecord, in stored records or in copies:
-//
-//	ArchiveRow Aside Author Backfill ByIndex ByMember Cancelling Carried CarriedOver
-//	Chosen ClosedNs Completes CreatedNs Date Dismissed DoneBy DoneElsewhere DueNs
-//	FirstCreatedNs FollowUp Forced FormerOutcome Given Inherited JobName JobVersion Members
-//	Missed OfMembers Others Outcome Parallel Parents Reason RepairedBy Repairs
-//	RepairsBooking Rerun Root SharedGiven Total Uid UnderQuota Undone Values
-//	Waiver
 package backup

@@ -1,7 +1,7 @@
 package backup
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -14,15 +14,15 @@ func checkDrill(w *witnesses, as Raised) error {
 	switch replaced := w.replaced.meta; {
 	case !as.With.Drill:
 	case !as.SkipMissed:
-		return orrery.Invalidf("a drill starts no job, so it cannot run missed work")
+		return check.Invalidf("a drill starts no job, so it cannot run missed work")
 	case w.ownBackup:
-		return orrery.Errorf(orrery.Conflict,
+		return check.Errorf(check.Conflict,
 			"the snapshot is this cluster's own, and a drill would stop its jobs: use a second cluster")
 	case replaced.GetArchive().GetLocation() != nil:
-		return orrery.Errorf(orrery.Conflict,
+		return check.Errorf(check.Conflict,
 			"this cluster writes to an archive, which a drill must not: use a new cluster, or run orrery archive delete")
 	case !feature.Has(replaced.GetVersion(), feature.Drills):
-		return orrery.Errorf(orrery.Conflict,
+		return check.Errorf(check.Conflict,
 			"a drill needs this release on all servers: upgrade them, or wait a moment if the cluster is new")
 	}
 	return nil

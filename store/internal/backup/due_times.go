@@ -4,8 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -59,15 +60,15 @@ func (r *restorer) settleDueTimes(tx *txn.Tx, uid uint64) {
 	}
 	policy := def.Job.MisfirePolicy(tx.State.Config())
 	lastRun := wire.Time(min(r.witnesses.lastDueRun(j.JobState), tx.At))
-	all := orrery.Settle(times, head, now, orrery.ReasonRestored)
-	ran := orrery.Settle(times, head, lastRun, orrery.ReasonRestored)
+	all := schedule.Settle(times, head, now, execution.ReasonRestored)
+	ran := schedule.Settle(times, head, lastRun, execution.ReasonRestored)
 	m := r.report.missedOf(j.Name)
 	m.From = all.Skipped.From
 	m.To = all.Skipped.To
 	// A job with a single due time, as with @at, may have run unseen, and must never run twice.
 	isSpent := OnlyDue(times).Equal(head) && now.Sub(head) >= times.Misfire(policy).After
 	if !isSpent {
-		m.Runs += len(orrery.Decide(times, policy, ran.Next, now).Fires)
+		m.Runs += len(schedule.Decide(times, policy, ran.Next, now).Fires)
 	}
 	switch {
 	case r.as.SkipMissed:
@@ -77,17 +78,17 @@ func (r *restorer) settleDueTimes(tx *txn.Tx, uid uint64) {
 	case isSpent && tx.Has(feature.RestoredWork):
 		r.skipDueTimes(tx, j, times, all.Skipped)
 	case isSpent:
-		starts.Settle(tx, j, wire.FromDecision(orrery.Settle(times, head, now, orrery.ReasonMisfire)))
+		starts.Settle(tx, j, wire.FromDecision(schedule.Settle(times, head, now, execution.ReasonMisfire)))
 	}
 }
 
 // skipDueTimes decides the due times of a span, which begins at the job's head, without running any.
-func (r *restorer) skipDueTimes(tx *txn.Tx, j *txn.Job, times *orrery.Schedule, span orrery.Span) {
+func (r *restorer) skipDueTimes(tx *txn.Tx, j *txn.Job, times *schedule.Schedule, span schedule.Span) {
 	head, lastRun := span.From, wire.Time(r.witnesses.lastDueRun(j.JobState))
 	skipUpTo := func(last time.Time) {
-		ran := orrery.Settle(times, head, minTime(last, lastRun), orrery.ReasonRestored)
+		ran := schedule.Settle(times, head, minTime(last, lastRun), execution.ReasonRestored)
 		starts.Pass(tx, j, wire.FromDecision(ran))
-		starts.Settle(tx, j, wire.FromDecision(orrery.Settle(times, ran.Next, last, orrery.ReasonRestored)))
+		starts.Settle(tx, j, wire.FromDecision(schedule.Settle(times, ran.Next, last, execution.ReasonRestored)))
 	}
 	for _, due := range r.dueTimesInDoubt(tx, j, times, span) {
 		skipUpTo(wire.Time(due.DueNs - 1))
@@ -103,14 +104,14 @@ func minTime(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}
 // dueTimesInDoubt returns those due times of a span, in order, whose work no witness has seen end, and no later due time
 // makes up for.
 func (r *restorer) dueTimesInDoubt(
-	tx *txn.Tx, j *txn.Job, times *orrery.Schedule, span orrery.Span,
+	tx *txn.Tx, j *txn.Job, times *schedule.Schedule, span schedule.Span,
 ) []*orrerypb.FireTime {
 	if !tx.Has(feature.RestoredWork) || j.Def.Job.Elsewhere() || tx.Knob("restore-forgets-due-times") {
 		return nil
 	}
 	seen, decided := restore.JobsIn(r.witnesses.evidence)[j.Uid], r.witnesses.lastDecided(tx, j)
 	pauses := defs.AllJobPauses(tx.State.Catalog).OfJob(j.Name, j.Scope)
-	nextDate := orrery.Date(0)
+	nextDate := schedule.Date(0)
 	if next := times.Next(span.To); !next.IsZero() {
 		nextDate = times.DateOf(next)
 	}
@@ -124,18 +125,18 @@ func (r *restorer) dueTimesInDoubt(
 		case seen.KnowsDueTime(due):
 			return true
 		}
-		return !due.SharesDate && (orrery.Date(due.Date) == nextDate || owed.IsDateSettled(tx, j, due.Date))
+		return !due.SharesDate && (schedule.Date(due.Date) == nextDate || owed.IsDateSettled(tx, j, due.Date))
 	}
 	return slices.DeleteFunc(piecesOfWork(times, span), isSettled)
 }
 
 // piecesOfWork returns a due time for each piece of work in a span, in order: the last of each date, or each due time
-// if for_date tells them apart. It has at most the latest [orrery.MaxFires] of those, and one for each earlier date.
-func piecesOfWork(times *orrery.Schedule, span orrery.Span) (all []*orrerypb.FireTime) {
-	for due := span.To; !due.Before(span.From) && !due.IsZero() && len(all) < 2*orrery.MaxFires; {
+// if for_date tells them apart. It has at most the latest [schedule.MaxFires] of those, and one for each earlier date.
+func piecesOfWork(times *schedule.Schedule, span schedule.Span) (all []*orrerypb.FireTime) {
+	for due := span.To; !due.Before(span.From) && !due.IsZero() && len(all) < 2*schedule.MaxFires; {
 		date := times.DateOf(due)
 		piece := &orrerypb.FireTime{DueNs: wire.Nanos(due), Date: int32(date)}
-		piece.SharesDate = len(all) < orrery.MaxFires && schedule.SharesShiftedDate(times, due)
+		piece.SharesDate = len(all) < schedule.MaxFires && schedule.SharesShiftedDate(times, due)
 		all = append(all, piece)
 		if !piece.SharesDate {
 			due = minTime(due, schedule.FirstFor(times, date))
@@ -147,9 +148,9 @@ func piecesOfWork(times *orrery.Schedule, span orrery.Span) (all []*orrerypb.Fir
 }
 
 // isSkippedOnPurpose reports whether a due time is in a pause that drops what it holds, such as that of `job skip`.
-func isSkippedOnPurpose(pauses orrery.Pauses, due time.Time) bool {
+func isSkippedOnPurpose(pauses pause.Pauses, due time.Time) bool {
 	for _, p := range pauses {
-		if w, ok := p.Window(due); ok && w.Contains(due) && p.Missed == orrery.MissedSkip {
+		if w, ok := p.Window(due); ok && w.Contains(due) && p.Missed == pause.MissedSkip {
 			return true
 		}
 	}
@@ -165,7 +166,7 @@ const (
 
 // polls reports whether a job runs so often around a due time that nobody would want to make up for that one. times may
 // be nil.
-func polls(times *orrery.Schedule, due time.Time) bool {
+func polls(times *schedule.Schedule, due time.Time) bool {
 	if times == nil {
 		return false
 	}
@@ -175,7 +176,7 @@ func polls(times *orrery.Schedule, due time.Time) bool {
 
 // OnlyDue returns the due time of a schedule that has exactly one, such as @at. For any other schedule it returns the
 // zero time.
-func OnlyDue(s *orrery.Schedule) time.Time {
+func OnlyDue(s *schedule.Schedule) time.Time {
 	due := s.Next(time.Time{})
 	if !s.Next(due).IsZero() {
 		return time.Time{}

@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -30,7 +30,7 @@ func (r *restorer) settleExecutions(tx *txn.Tx) {
 		}
 		carryBooking(tx, carried.run, carried.x)
 		if carried.stop {
-			life.StopAttempts(tx, carried.x, orrery.ReasonRestored)
+			life.StopAttempts(tx, carried.x, execution.ReasonRestored)
 		}
 	}
 }
@@ -81,14 +81,14 @@ func mattersUnowed(tx *txn.Tx, x *txn.Execution) bool {
 func (r *restorer) interrupt(tx *txn.Tx, x *txn.Execution) {
 	r.report.addExecution(restore.Stop, x.ExecutionRecord, restore.WasOpen)
 	key, b := bookings.OfRun(tx, x)
-	life.StopAttempts(tx, x, orrery.ReasonRestored)
+	life.StopAttempts(tx, x, execution.ReasonRestored)
 	for i, slot := range tx.Slots(x) {
-		if slot.State == uint32(orrery.StateRunning) {
+		if slot.State == uint32(execution.StateRunning) {
 			a := facts.LastAttempt(slot)
 			a.EndedNs = tx.At
-			a.Outcome = uint32(orrery.OutcomeLost)
-			a.Reason = string(orrery.ReasonRestored)
-			life.AfterAttempt(tx, x, i, orrery.OutcomeLost)
+			a.Outcome = uint32(execution.OutcomeLost)
+			a.Reason = string(execution.ReasonRestored)
+			life.AfterAttempt(tx, x, i, execution.OutcomeLost)
 		}
 	}
 	if j := tx.Job(x.Uid); b != nil && j != nil && tx.Has(feature.Restores) {
@@ -150,7 +150,7 @@ func recordStopped(tx *txn.Tx, rep *report, run openRun, j *txn.Job) {
 	if j == nil || !tx.Has(feature.Restores) {
 		return
 	}
-	create := func() *txn.Execution { return tx.NewExecution(j, orrery.CauseKind(run.Cause)) }
+	create := func() *txn.Execution { return tx.NewExecution(j, execution.CauseKind(run.Cause)) }
 	var x *txn.Execution
 	if isFreeID(tx, run.Id) {
 		x = createWithID(tx, run.Id, create)
@@ -169,7 +169,7 @@ func recordStopped(tx *txn.Tx, rep *report, run openRun, j *txn.Job) {
 	x.Author = run.Author
 	copyItemSelection(tx, run, x)
 	x.Missed = mattersUnowed(tx, x)
-	life.StopAttempts(tx, x, orrery.ReasonRestored)
+	life.StopAttempts(tx, x, execution.ReasonRestored)
 }
 
 // copyItemSelection limits x to the same items or members as run, if run covers only some of them: because a person has

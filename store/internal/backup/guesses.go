@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -32,11 +32,11 @@ func (r *restorer) guessesOf(tx *txn.Tx, uid uint64) (all []*txn.Execution) {
 		tx.Flush()
 		r.guesses[uid] = slices.DeleteFunc(load.AllClosedIDs(tx.KV, uid), func(id uint64) bool {
 			record, _ := tx.KV.Get(records.Executions.Key(id))
-			return peek.Bytes(record, field.ExecutionReason) != string(orrery.ReasonRestored)
+			return peek.Bytes(record, field.ExecutionReason) != string(execution.ReasonRestored)
 		})
 	}
 	for _, id := range r.guesses[uid] {
-		if x := tx.Execution(id); x != nil && x.Reason == string(orrery.ReasonRestored) {
+		if x := tx.Execution(id); x != nil && x.Reason == string(execution.ReasonRestored) {
 			all = append(all, x)
 		}
 	}
@@ -69,7 +69,7 @@ func isSettled(guess *txn.Execution) bool {
 
 // wasCancelledBlindly reports whether a restore has cancelled an execution of its backup, and that can be taken back.
 func wasCancelledBlindly(x *txn.Execution) bool {
-	isCancelled := x.Outcome == uint32(orrery.OutcomeCancelled) && history.IsEndedByRestore(x.ExecutionRecord)
+	isCancelled := x.Outcome == uint32(execution.OutcomeCancelled) && history.IsEndedByRestore(x.ExecutionRecord)
 	return isCancelled && !isSettled(x) && x.Def != nil
 }
 
@@ -92,7 +92,7 @@ func withdraw(tx *txn.Tx, guess *txn.Execution) {
 func withdrawDoubtOfBooking(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) {
 	x := tx.Execution(owed.DoubtOfBooking(tx, j, key, b).GetExecution())
 	owed.EndDoubtOfBooking(tx, j, key, b)
-	if x != nil && x.Outcome == uint32(orrery.OutcomeSkipped) && x.Root == x.Id && !isSettled(x) {
+	if x != nil && x.Outcome == uint32(execution.OutcomeSkipped) && x.Root == x.Id && !isSettled(x) {
 		withdraw(tx, x)
 	}
 	history.Trim(tx, j)

@@ -7,15 +7,15 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
@@ -201,9 +201,9 @@ func isOverruled(tx *txn.Tx, entry *orrerypb.AuditRecord) bool {
 	restoredNs := tx.Meta.Restored.Unread.SinceNs
 	switch entry.GetAction() {
 	case action.RevokeToken:
-		return access.TokenNamed(tx.KV, entry.Scope, entry.About).GetCreatedNs() > entry.AtNs
+		return auth.TokenNamed(tx.KV, entry.Scope, entry.About).GetCreatedNs() > entry.AtNs
 	case action.RemoveMember, placement.ActionForgetWorker, placement.ActionResignWorker:
-		return access.LoadWorker(tx.KV, entry.About).GetAdmittedNs() > restoredNs
+		return auth.LoadWorker(tx.KV, entry.About).GetAdmittedNs() > restoredNs
 	case action.PutScope, action.DeleteScope:
 		scope := defs.Current(tx.State.Catalog, defs.RefOf(wire.KindScope, entry.About))
 		return scope.GetUpdatedNs() > restoredNs
@@ -218,10 +218,10 @@ func (r *restorer) revokeLate(tx *txn.Tx, caller *orrerypb.Author) {
 	if len(restore.AuditIn(r.witnesses.evidence)) == 0 {
 		return
 	}
-	r.witnesses.replaced = Work{meta: tx.Meta, catalog: tx.State.Catalog, access: access.Keep(tx.KV, tx.Meta)}
+	r.witnesses.replaced = Work{meta: tx.Meta, catalog: tx.State.Catalog, access: auth.Keep(tx.KV, tx.Meta)}
 	wasAdmin := isCallerAdmin(tx, r.witnesses, caller)
-	workers := slices.DeleteFunc(access.FindWorkers(tx.KV, ""), func(w *orrerypb.WorkerRecord) bool {
-		return !access.IsMember(w)
+	workers := slices.DeleteFunc(auth.FindWorkers(tx.KV, ""), func(w *orrerypb.WorkerRecord) bool {
+		return !auth.IsMember(w)
 	})
 	repeatRevocations(tx, r.witnesses, r.report)
 	reviewChangedSecrets(tx, r.witnesses, r.report)
@@ -229,7 +229,7 @@ func (r *restorer) revokeLate(tx *txn.Tx, caller *orrerypb.Author) {
 		keepAdminEntry(tx, r.witnesses, r.report, caller)
 	}
 	for _, w := range workers {
-		if !access.IsMember(access.LoadWorker(tx.KV, w.Name)) {
+		if !auth.IsMember(auth.LoadWorker(tx.KV, w.Name)) {
 			tx.Emit(&orrerypb.Event{Kind: event.WorkerRemoved, Member: w.Name, Scope: w.Scope, Admission: w.Admission})
 		}
 	}
@@ -251,7 +251,7 @@ func doubtRevokedCalls(tx *txn.Tx, rows []*orrerypb.ArchiveRow) {
 	for _, held := range load.Records(tx.KV, records.HeldBookings.Prefix) {
 		uid, _, key := records.HeldBookings.Split(held.Key)
 		j, b := tx.Job(uid), load.Booking(tx.KV, uid, key)
-		if j.Deleted || b.Source != orrery.TriggerCall || !b.AwaitsArchive || b.PredatesRestore {
+		if j.Deleted || b.Source != option.TriggerCall || !b.AwaitsArchive || b.PredatesRestore {
 			continue
 		}
 		mayHaveUsed := func(name string) bool {

@@ -8,9 +8,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
@@ -63,7 +63,7 @@ func (r *restorer) moveSkips(tx *txn.Tx) {
 		if j == nil {
 			continue
 		}
-		restored := func() *orrery.Schedule { return tx.State.WithSchedule(tx.KV, j.Uid, j.Version).Schedule }
+		restored := func() *schedule.Schedule { return tx.State.WithSchedule(tx.KV, j.Uid, j.Version).Schedule }
 		moved := defs.MoveSkipTo(r.witnesses.replaced.catalog, replaced.timing, restored, r.as.Floor)
 		if moved != nil {
 			moved.Version = defs.Current(tx.State.Catalog, defs.RefOf(wire.KindPause, moved.Pause)).GetVersion()

@@ -3,12 +3,12 @@ package backup
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/archive"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -49,7 +49,7 @@ type Work struct {
 	notices    []load.Record            // the notifications that wait to be sent
 	told       []load.Record            // the open incidents of receivers
 	catalog    *defs.Catalog            // the named definitions, of which pauses and scopes may be kept
-	access     access.Kept              // the tokens, logins and remote workers
+	access     auth.Kept                // the tokens, logins and remote workers
 	secrets    []*orrerypb.SecretRecord
 	callKeys   map[string]bool // by name, whether a secret lets a webhook's caller start a job
 	archive    archive.Kept    // the archive's state, and the rows that wait to be written
@@ -101,10 +101,10 @@ type progress struct {
 }
 
 func progressOf(x *orrerypb.ExecutionRecord, slots []*orrerypb.SlotRecord) progress {
-	p := progress{created: restore.FirstCreatedNs(x), closed: x.Outcome != uint32(orrery.OutcomeNone)}
+	p := progress{created: restore.FirstCreatedNs(x), closed: x.Outcome != uint32(execution.OutcomeNone)}
 	for _, slot := range slots {
 		p.steps += 2 * uint64(slot.N)
-		if slot.State != uint32(orrery.StateRunning) {
+		if slot.State != uint32(execution.StateRunning) {
 			p.steps++
 		}
 	}
@@ -122,7 +122,7 @@ func WorkOf(s *txn.State) Work {
 		w.boots = load.Records(t, records.Boots.Prefix)
 		w.told = load.Records(t, records.Told.Prefix)
 		w.notices = load.Records(t, records.Notifications.Prefix)
-		w.access = access.Keep(t, s.Meta)
+		w.access = auth.Keep(t, s.Meta)
 		w.secrets = secrets.All(t)
 		w.callKeys = callKeysOf(s, t)
 		w.archive = archive.Keep(t, s.Meta.Archive)
@@ -144,7 +144,7 @@ func (w *Work) readExecutions(t *kv.Tx) (unstarted map[uint64][]int64) {
 		x := new(orrerypb.ExecutionRecord)
 		records.Decode(value, x)
 		slots := x.Slots
-		if x.Outcome == uint32(orrery.OutcomeNone) {
+		if x.Outcome == uint32(execution.OutcomeNone) {
 			run := openRunOf(t, x)
 			w.open = append(w.open, run)
 			slots = slices.Concat(slots, run.apart)

@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -93,8 +93,8 @@ func (r *restorer) replayDoubt(tx *txn.Tx, x *txn.Execution, seen *orrerypb.Exec
 	}
 	if seen.Outcome == 0 {
 		seen = proto.CloneOf(seen)
-		seen.Outcome = uint32(orrery.OutcomeSkipped)
-		seen.Reason = string(orrery.ReasonRestored)
+		seen.Outcome = uint32(execution.OutcomeSkipped)
+		seen.Reason = string(execution.ReasonRestored)
 		seen.Cancelling = seen.Reason // see [history.IsEndedByRestore]
 		seen.ClosedNs = tx.At
 		seen.Missed = true
@@ -136,7 +136,8 @@ func (r *restorer) standIn(tx *txn.Tx, seen *orrerypb.ExecutionRecord) *txn.Exec
 	// The outbox row of a job with several needs is stored under the chain's root instead of a parent.
 	for _, parent := range []uint64{seen.Parent, seen.Root} {
 		row := records.Load[orrerypb.OutboxRow](tx.KV, records.ChainOutbox.Key(parent, seen.Uid))
-		if row.GetRoot() == seen.Root && (orrery.CauseKind(seen.Cause) == orrery.CauseChain || seen.Repairs != 0) {
+		if row.GetRoot() == seen.Root &&
+			(execution.CauseKind(seen.Cause) == execution.CauseChain || seen.Repairs != 0) {
 			return createWithID(tx, seen.Id, func() *txn.Execution {
 				_, x := chains.TakeFromOutbox(tx, row.Key)
 				return x
@@ -163,7 +164,7 @@ func originalOf(tx *txn.Tx, seen *orrerypb.ExecutionRecord) *txn.Execution {
 	}
 	for _, x := range candidates {
 		if x != nil && x.Uid == seen.Uid && x.Root == seen.Root && x.Id < seen.Id && x.RepairedBy == 0 &&
-			(x.Outcome != uint32(orrery.OutcomeSucceeded) ||
+			(x.Outcome != uint32(execution.OutcomeSucceeded) ||
 				(seen.Completes && owed.MissesMembers(x.ExecutionRecord))) {
 			return x
 		}
@@ -207,7 +208,7 @@ func closeAsSeen(tx *txn.Tx, x *txn.Execution, seen *orrerypb.ExecutionRecord) {
 	defer keepNewerVerdict(tx, j, seen)()
 	j.LastSkip = 0 // a skip must keep its own record, to which its undone work refers
 	tx.At = seen.ClosedNs
-	life.Close(tx, x, orrery.Outcome(seen.Outcome), orrery.Reason(seen.Reason))
+	life.Close(tx, x, execution.Outcome(seen.Outcome), execution.Reason(seen.Reason))
 	tx.At = now
 	j.LastSkip = 0 // nor may the next skip join it: newer executions may be open
 	tx.SaveJob(j)

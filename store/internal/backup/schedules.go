@@ -3,9 +3,8 @@ package backup
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/pause"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
@@ -44,7 +43,7 @@ func keepMonthRulesOf(tx *txn.Tx, w *witnesses, now time.Time, j *txn.Job) {
 	if !known {
 		return
 	}
-	former := jobs.Replacing(j.Def.Job, since, tx.State.Config(), now)
+	former := job.Replacing(j.Def.Job, since, tx.State.Config(), now)
 	if former == j.Def.Job.Former {
 		return
 	}
@@ -65,8 +64,8 @@ func keepMonthRulesOf(tx *txn.Tx, w *witnesses, now time.Time, j *txn.Job) {
 // jobSinceBackup returns the definition that a job which counts working days had just before the restore, if that is
 // known. Without the job in the replaced state, only the rules can be inferred: if the latest due time that has run
 // does not fit the backup's rules, the result has the newest rules that it does fit.
-func jobSinceBackup(tx *txn.Tx, w *witnesses, j *txn.Job) (since orrery.Job, known bool) {
-	if !jobs.CountsWorkingDates(j.Def.Job) {
+func jobSinceBackup(tx *txn.Tx, w *witnesses, j *txn.Job) (since job.Job, known bool) {
+	if !job.CountsWorkingDates(j.Def.Job) {
 		return since, false
 	}
 	if w.ownBackup && w.replaced.hasJob(tx.KV, j.JobState) {
@@ -81,7 +80,7 @@ func jobSinceBackup(tx *txn.Tx, w *witnesses, j *txn.Job) (since orrery.Job, kno
 		return since, false
 	}
 	since = j.Def.Job
-	since.Former = orrery.FormerRules{}
+	since.Former = schedule.FormerRules{}
 	for since.Rules = schedule.CurrentRules; since.Rules >= schedule.Rules6; since.Rules-- {
 		if isDueTime(tx, since, j.Def.Record, wire.Time(ran)) {
 			return since, true
@@ -91,8 +90,8 @@ func jobSinceBackup(tx *txn.Tx, w *witnesses, j *txn.Job) (since orrery.Job, kno
 }
 
 // isDueTime reports whether a job's schedule names the instant at. record supplies the job's creation time.
-func isDueTime(tx *txn.Tx, job orrery.Job, record *orrerypb.JobRecord, at time.Time) bool {
-	times, err := orrery.ParseSchedule(job.ScheduleSpec(tx.State.Config(), wire.Time(record.CreatedNs)))
+func isDueTime(tx *txn.Tx, job job.Job, record *orrerypb.JobRecord, at time.Time) bool {
+	times, err := schedule.Parse(job.ScheduleSpec(tx.State.Config(), wire.Time(record.CreatedNs)))
 	return err == nil && schedule.IsDueTime(times, at)
 }
 
@@ -134,7 +133,7 @@ func skipRepeatedDates(tx *txn.Tx, w *witnesses, rep *report) {
 
 // repeatOf is [schedule.Repeat] for a job that a restore takes back to the definition def and the settings config. The
 // replaced state must have the job, whose latest due time to run there was ran. A try-out is never repeated.
-func (w Work) repeatOf(def *defs.Definition, config orrery.ClusterConfig, ran, now time.Time) time.Time {
+func (w Work) repeatOf(def *defs.Definition, config job.ClusterConfig, ran, now time.Time) time.Time {
 	record := new(orrerypb.JobRecord)
 	records.Decode(w.jobs[def.Record.Uid].definition, record)
 	if ahead := ran.Sub(wire.Time(record.UpdatedNs)); 0 <= ahead && ahead <= schedule.TryOutWithin {

@@ -5,8 +5,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/receiver"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -96,8 +96,8 @@ func changedSecrets(w *witnesses) map[string]bool {
 // right to start a job with a webhook's key, or the notifications that go to an address. Such an address is a stored
 // receiver, a secret in the notify of a scope, or a secret in the URL of a job's own notification.
 func revocableSecrets(tx *txn.Tx) map[string]bool {
-	revocable := secretsUsedAs(tx.State, tx.KV, func(j orrery.Job) []string {
-		before, after := orrery.Webhook{URL: j.Notify.Before.URL}, orrery.Webhook{URL: j.Notify.After.URL}
+	revocable := secretsUsedAs(tx.State, tx.KV, func(j job.Job) []string {
+		before, after := job.Webhook{URL: j.Notify.Before.URL}, job.Webhook{URL: j.Notify.After.URL}
 		return slices.Concat(j.CallSecrets(), before.SecretNames(), after.SecretNames())
 	})
 	for _, secret := range secrets.All(tx.KV) {
@@ -146,11 +146,11 @@ func (r *restorer) reportSecrets(tx *txn.Tx) {
 // callKeysOf returns, by the name of each stored secret, whether the secret is a webhook key: one with which a caller
 // can start a job.
 func callKeysOf(s *txn.State, t *kv.Tx) map[string]bool {
-	return secretsUsedAs(s, t, orrery.Job.CallSecrets)
+	return secretsUsedAs(s, t, job.Job.CallSecrets)
 }
 
 // secretsUsedAs returns, by the name of each stored secret, whether use lists the secret for any job.
-func secretsUsedAs(s *txn.State, t *kv.Tx, use func(orrery.Job) []string) map[string]bool {
+func secretsUsedAs(s *txn.State, t *kv.Tx, use func(job.Job) []string) map[string]bool {
 	used := map[string]bool{}
 	for _, secret := range secrets.All(t) {
 		isUsedBy := func(uid uint64) bool {

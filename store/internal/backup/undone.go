@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -28,7 +28,7 @@ type undoneWork struct {
 	dropped   uint64   // how many records of undone work the job has dropped for lack of room
 	droppedAt int64    // when the job last dropped such a record, in Unix nanoseconds
 	late      bool     // the job has a forecast of a missed finish_by deadline
-	trouble   uint32   // the kinds of problems since the job last recovered, as orrery.News
+	trouble   uint32   // the kinds of problems since the job last recovered, as job.News
 	ends      []uint32 // the outcomes of the job's recent dates, which the wait_for of other jobs reads
 	doneDate  int32    // the latest date for which an ordinary run of the job has succeeded
 }
@@ -156,7 +156,7 @@ func clearSettledBookings(tx *txn.Tx) {
 		}
 		b := load.Booking(tx.KV, uid, u.Booking)
 		isInDoubt := b.GetExecution() == u.Execution || owed.IsHeldBooking(tx.KV, uid, u)
-		if b.GetOutcome() == uint32(orrery.OutcomeSucceeded) || (u.Reason == string(orrery.ReasonRestored) && !isInDoubt) {
+		if b.GetOutcome() == uint32(execution.OutcomeSucceeded) || (u.Reason == string(execution.ReasonRestored) && !isInDoubt) {
 			owed.RemoveUndone(tx, tx.Job(uid), work)
 			history.Trim(tx, tx.Job(uid))
 		}

@@ -3,7 +3,7 @@ package bookings
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
@@ -69,13 +69,13 @@ func CountInBackfill(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 		if !known && x.Occurrence != 0 && leavesDateUndone(x) {
 			part.FailedDueNs = slices.Insert(part.FailedDueNs, i, x.Occurrence)
 		}
-		switch orrery.Outcome(x.Outcome) {
-		case orrery.OutcomeSkipped:
+		switch execution.Outcome(x.Outcome) {
+		case execution.OutcomeSkipped:
 			part.Skipped++
 			return
-		case orrery.OutcomeSucceeded:
+		case execution.OutcomeSucceeded:
 			part.Succeeded++
-		case orrery.OutcomeCancelled:
+		case execution.OutcomeCancelled:
 			part.Cancelled++
 		default:
 			part.Failed++
@@ -89,8 +89,10 @@ func CountInBackfill(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 // leavesDateUndone reports whether a closed execution should have succeeded, and did not. No success is expected of a
 // job that is disabled or deleted, has not reached its start, or is over.
 func leavesDateUndone(x *txn.Execution) bool {
-	excused := []orrery.Reason{orrery.ReasonDisabled, orrery.ReasonEarly, orrery.ReasonOver, orrery.ReasonDeleted}
-	return x.Outcome != uint32(orrery.OutcomeSucceeded) && !slices.Contains(excused, orrery.Reason(x.Reason))
+	excused := []execution.Reason{
+		execution.ReasonDisabled, execution.ReasonEarly, execution.ReasonOver, execution.ReasonDeleted,
+	}
+	return x.Outcome != uint32(execution.OutcomeSucceeded) && !slices.Contains(excused, execution.Reason(x.Reason))
 }
 
 // ReopenBackfill takes back what [CountInBackfill] has counted for a failed or lost execution whose work continues.

@@ -13,9 +13,4 @@
 // packages starts and life do.
 //
 // Begin with [Set], which stores a booking, and [CountInBackfill].
-//
-// The package assigns these fields of ExecutionRecord, in stored records or in copies:
-//
-//	Backfill Dismissed Members Parallel Prefers Rank RepairedBy RepairsBooking SeenBy
-//	Source
 package bookings

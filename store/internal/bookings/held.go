@@ -1,7 +1,7 @@
 package bookings
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/history"
@@ -22,8 +22,8 @@ func Release(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking, now int64)
 // request with the same key runs nothing.
 func Discard(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) {
 	b.AtNs = tx.At
-	b.Outcome = uint32(orrery.OutcomeCancelled)
-	b.Reason = string(orrery.ReasonUser)
+	b.Outcome = uint32(execution.OutcomeCancelled)
+	b.Reason = string(execution.ReasonUser)
 	b.Values = nil
 	b.Body = nil
 	if x := tx.Execution(owed.DoubtOfBooking(tx, j, key, b).GetExecution()); x != nil {

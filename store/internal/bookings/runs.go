@@ -1,9 +1,10 @@
 package bookings
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -41,7 +42,7 @@ func LatestRun(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) *txn.Exe
 // members runs on that member only. Any other job prefers that member, and may use the others that have seen the file.
 // A booking without a member restricts nothing. The caller saves the execution.
 func PlaceRun(tx *txn.Tx, j *txn.Job, x *txn.Execution, b *orrerypb.Booking) {
-	if b.Member != "" && j.Def.Job.Placement(tx.State.Config()).Targets == orrery.TargetsAll {
+	if b.Member != "" && j.Def.Job.Placement(tx.State.Config()).Targets == placement.TargetsAll {
 		x.Members = []string{b.Member} // each member has a folder of its own
 	} else {
 		x.Prefers = b.Member
@@ -60,7 +61,7 @@ func End(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	b.AtNs = tx.At
 	b.Outcome = x.Outcome
 	b.Reason = x.Reason
-	if x.Outcome == uint32(orrery.OutcomeSucceeded) {
+	if x.Outcome == uint32(execution.OutcomeSucceeded) {
 		b.Body = nil
 	} else if tx.Has(feature.BookingRetries) {
 		b.DueNs = x.DueNs

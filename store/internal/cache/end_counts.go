@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
 	"github.com/orrery-scheduler/orrery/store/internal/peek"
@@ -29,7 +29,7 @@ type EndCounts struct {
 // EndKind is what the ends of executions are grouped by.
 type EndKind struct {
 	Scope   string
-	Outcome orrery.Outcome
+	Outcome execution.Outcome
 }
 
 // end is one change of the counts.
@@ -61,14 +61,14 @@ func (e *EndCounts) Commit() {
 
 // AddFromSnapshot counts one encoded execution of a snapshot, if the execution ended in the hour before last, the time
 // of the snapshot's last command. A record that stands for several skips counts as that many ends.
-func (e *EndCounts) AddFromSnapshot(execution string, last int64) {
-	outcome := orrery.Outcome(peek.Number(execution, field.ExecutionOutcome))
-	closed := int64(peek.Number(execution, field.ExecutionClosed))
-	if outcome != orrery.OutcomeNone && closed > last-(endMinutes+1)*minute {
+func (e *EndCounts) AddFromSnapshot(id string, last int64) {
+	outcome := execution.Outcome(peek.Number(id, field.ExecutionOutcome))
+	closed := int64(peek.Number(id, field.ExecutionClosed))
+	if outcome != execution.OutcomeNone && closed > last-(endMinutes+1)*minute {
 		e.count(end{
 			closed,
-			EndKind{strings.Clone(peek.Bytes(execution, field.ExecutionScope)), outcome},
-			max(1, peek.Number(execution, field.ExecutionSkips)),
+			EndKind{strings.Clone(peek.Bytes(id, field.ExecutionScope)), outcome},
+			max(1, peek.Number(id, field.ExecutionSkips)),
 		})
 	}
 }
@@ -76,7 +76,7 @@ func (e *EndCounts) AddFromSnapshot(execution string, last int64) {
 // count applies one change to its minute in the ring buffer, and discards an older minute in that position.
 func (e *EndCounts) count(change end) {
 	start := change.at / minute
-	if start < 0 || change.Outcome > orrery.OutcomeSkipped {
+	if start < 0 || change.Outcome > execution.OutcomeSkipped {
 		return
 	}
 	c := &e.Minutes[start%int64(len(e.Minutes))]
@@ -96,7 +96,7 @@ func (e *EndCounts) count(change end) {
 // includes selects the scopes to count. cut says that the counts may be too low, because part of the hour lies before
 // the snapshot that this server started from.
 func (e *EndCounts) LastHour(now int64, includes func(scope string) bool) (by []uint64, cut bool) {
-	by = make([]uint64, orrery.OutcomeSkipped+1)
+	by = make([]uint64, execution.OutcomeSkipped+1)
 	for _, c := range e.Minutes {
 		for kind, n := range c.by {
 			if e.inLastHour(now/minute-c.start) && includes(kind.Scope) {

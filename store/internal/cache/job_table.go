@@ -99,7 +99,7 @@ func HasForDate(row JobRow) bool {
 	return peek.Number(peek.Bytes(row.Definition, field.RecordJob), field.JobForDate) != 0
 }
 
-// TimingFields are the fields of a job that determine its due times: all fields that [orrery.Job.ScheduleSpec] reads,
+// TimingFields are the fields of a job that determine its due times: all fields that [job.Job.ScheduleSpec] reads,
 // except for the job's name.
 var TimingFields = peek.FieldsOf((*orrerypb.Job)(nil), "schedule", "timezone",
 	"gap", "repeat", "starts_at_ns", "expires_at_ns", "compat", "days", "for_date",

@@ -1,7 +1,7 @@
 package cache
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
@@ -71,7 +71,7 @@ func (s *Streaks) AddFromSnapshot(t *kv.Tx, j *orrerypb.JobState) {
 		case facts.IsFailure(outcome):
 			found.Since = min(found.Since, int64(peek.Number(x, field.ExecutionClosed)))
 			found.Failures++
-		case orrery.Outcome(outcome) != orrery.OutcomeSkipped:
+		case execution.Outcome(outcome) != execution.OutcomeSkipped:
 			found.Incomplete = false
 		}
 		return found.Incomplete

@@ -3,7 +3,7 @@ package cache
 import (
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 )
@@ -39,7 +39,7 @@ func TestTheCacheGrowsForJobsThatRunInTurns(t *testing.T) {
 func TestVersionCacheIsBounded(t *testing.T) {
 	var v VersionCache
 	for uid := uint64(1); uid <= 3*versionsCached; uid++ {
-		v.Put(defs.Decode(&orrerypb.JobRecord{Uid: uid, Version: 1, Job: &orrerypb.Job{}}, orrery.CompatDefault))
+		v.Put(defs.Decode(&orrerypb.JobRecord{Uid: uid, Version: 1, Job: &orrerypb.Job{}}, schedule.CompatDefault))
 		if v.Get(1, 1) == nil {
 			t.Fatalf("a version that is asked for all the time was given up for uid %d", uid)
 		}

@@ -15,8 +15,4 @@
 // is stored here.
 //
 // Begin with [PutNamed] and [DeleteNamed]. [ReindexJob] and [TrimJobVersions] serve the edit of a job.
-//
-// The package assigns these fields of ExecutionRecord, in stored records or in copies:
-//
-//	Pause UnderQuota
 package catalog

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/formerscope"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -27,7 +27,7 @@ const (
 
 	// anyFormerScope is the name of a catch-all record: the latest deletion that was dropped for lack of room.
 	// The dropped names are unknown, so every new scope without a record of its own gets a copy of this record.
-	anyFormerScope = orrery.AllScopes
+	anyFormerScope = access.AllScopes
 )
 
 // OwningScope returns the scope in which a user needs a role to act on an execution. That is the execution's scope, or
@@ -43,11 +43,11 @@ func OwningScope(tx *txn.Tx, x *txn.Execution) string {
 // FormerScopesOf returns the deletions of scopes that hide history from a reader, or nil for a reader of the whole
 // cluster. Pass the reader's full rights, not rights narrowed to one scope: those would hide history that the reader
 // may see.
-func FormerScopesOf(t *kv.Tx, reader orrery.Rights) (list formerscope.List) {
-	if reader.May(orrery.RoleRead, orrery.AllScopes) {
+func FormerScopesOf(t *kv.Tx, reader access.Rights) (list formerscope.List) {
+	if reader.May(access.RoleRead, access.AllScopes) {
 		return nil
 	}
-	for _, name := range reader.Where(orrery.RoleRead) {
+	for _, name := range reader.Where(access.RoleRead) {
 		if former := loadFormerScope(t, name); former != nil {
 			list = append(list, former)
 		}
@@ -76,7 +76,7 @@ func PutFormerScope(tx *txn.Tx, former *orrerypb.FormerScope) {
 // recordScopeDeletion records that the current command deletes a scope, which hides the scope's history from any later
 // scope of the same name.
 func recordScopeDeletion(tx *txn.Tx, name string) {
-	if !tx.Has(feature.FormerScopes) || name == orrery.AllScopes {
+	if !tx.Has(feature.FormerScopes) || name == access.AllScopes {
 		return
 	}
 	former := &orrerypb.FormerScope{
@@ -119,7 +119,7 @@ func TrimFormerScopes(tx *txn.Tx, kept int) {
 // FormerScopeFromAudit builds the record of a scope's deletion from the audit entry of that deletion. It returns nil
 // for any other entry.
 func FormerScopeFromAudit(entry *orrerypb.AuditRecord) *orrerypb.FormerScope {
-	if entry.Action != action.DeleteScope || entry.About == orrery.AllScopes {
+	if entry.Action != action.DeleteScope || entry.About == access.AllScopes {
 		return nil
 	}
 	return &orrerypb.FormerScope{Name: entry.About, LastAudit: entry.Id, DeletedNs: entry.AtNs}

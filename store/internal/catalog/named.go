@@ -5,12 +5,13 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
@@ -25,7 +26,7 @@ func PutNamed(tx *txn.Tx, named *orrerypb.Named, former *orrerypb.NamedRecord) *
 	if named.Kind == wire.KindScope && former == nil && !tx.IsTrial {
 		inheritDroppedDeletion(tx, named.Name)
 	}
-	return PutVersion(tx, named, former, access.Addresses(&tx.Context, named, former), rulesOfNamed(tx, named, former))
+	return PutVersion(tx, named, former, auth.Addresses(&tx.Context, named, former), rulesOfNamed(tx, named, former))
 }
 
 // PutVersion is [PutNamed] for callers that supply the record's Addresses and Rules themselves, usually to preserve
@@ -83,7 +84,7 @@ func putInTrial(tx *txn.Tx, record *orrerypb.NamedRecord) *orrerypb.Answer {
 // DeleteNamed deletes a calendar, pause, resource or scope with all its versions, and emits an event with the reason.
 // It refuses with Conflict if a scope is not empty, or if jobs or pauses still use a calendar or resource. A pause can
 // always be deleted.
-func DeleteNamed(tx *txn.Tx, record *orrerypb.NamedRecord, reason orrery.Reason) *orrerypb.Answer {
+func DeleteNamed(tx *txn.Tx, record *orrerypb.NamedRecord, reason execution.Reason) *orrerypb.Answer {
 	named := record.Named
 	if named.Kind == wire.KindScope {
 		if refused := checkScopeEmpty(tx, named.Name); refused != nil {
@@ -95,7 +96,7 @@ func DeleteNamed(tx *txn.Tx, record *orrerypb.NamedRecord, reason orrery.Reason)
 			view.Jobs = append(view.Jobs, "pause "+pause)
 		}
 		if len(view.Jobs) > 0 {
-			return apply.Refuse(orrery.Conflict, "%s %q is used by %s; remove it from their %s first",
+			return apply.Refuse(check.Conflict, "%s %q is used by %s; remove it from their %s first",
 				named.Kind, named.Name, apply.JoinNames(view.Jobs),
 				pick.If(named.Kind == wire.KindCalendar, "days", "uses"))
 		}

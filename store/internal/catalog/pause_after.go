@@ -4,8 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -25,14 +26,14 @@ import (
 func ApplyPauseAfter(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	switch {
 	case j.Deleted:
-	case x.Outcome == uint32(orrery.OutcomeSucceeded) && stats.IsOutdated(tx, j, x):
+	case x.Outcome == uint32(execution.OutcomeSucceeded) && stats.IsOutdated(tx, j, x):
 		// x was counted as lost, and has now succeeded. The job stays paused, because a newer execution has failed.
 		// If that mistaken loss began the pause, the next success ends the pause, whenever its execution started.
 		if x.Pause != "" {
 			x.Pause = ""
 			j.PausedAfterFence = 0
 		}
-	case x.Outcome == uint32(orrery.OutcomeSucceeded):
+	case x.Outcome == uint32(execution.OutcomeSucceeded):
 		j.Failures = 0
 		if facts.IsReopened(x.ExecutionRecord) && x.Pause != "" {
 			x.Pause = ""
@@ -41,7 +42,7 @@ func ApplyPauseAfter(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 			EndFailurePause(tx, j)
 		}
 	case !facts.IsFailure(x.Outcome) || j.Def.Job.PauseAfter == 0 || tx.Knob("never-pause-after"):
-	case x.Reason == string(orrery.ReasonIncomplete): // none of the execution's own attempts has failed
+	case x.Reason == string(execution.ReasonIncomplete): // none of the execution's own attempts has failed
 	case !isManualOrRepair(x) && x.Backfill == 0 && !facts.IsReopened(x.ExecutionRecord):
 		j.Failures++
 		if j.Failures >= uint64(j.Def.Job.PauseAfter) {
@@ -52,7 +53,8 @@ func ApplyPauseAfter(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 
 // isManualOrRepair reports whether an execution is a manual run or a repair.
 func isManualOrRepair(x *txn.Execution) bool {
-	return orrery.CauseKind(x.Cause) == orrery.CauseManual || orrery.CauseKind(x.Cause) == orrery.CauseRepair
+	return execution.CauseKind(x.Cause) == execution.CauseManual ||
+		execution.CauseKind(x.Cause) == execution.CauseRepair
 }
 
 // beganBefore reports whether an execution had begun by the time that the given fence was issued. Fences grow with
@@ -70,7 +72,7 @@ func beginFailurePause(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	usual := facts.FailurePauseName(&orrerypb.JobState{Uid: j.Uid, Name: j.Name})
 	name := facts.FailurePauseName(j.JobState)
 	if isForeignPause(tx, j, name) {
-		name = orrery.FreePauseName(usual, func(name string) bool {
+		name = pause.FreeName(usual, func(name string) bool {
 			return defs.Current(tx.State.Catalog, defs.RefOf(wire.KindPause, name)) != nil
 		})
 	}
@@ -81,7 +83,7 @@ func beginFailurePause(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	}
 	author := tx.Author
 	tx.Author = nil // the cluster pauses the job, not the client whose command ended the execution
-	PutNamed(tx, wire.FromPause(orrery.Pause{
+	PutNamed(tx, wire.FromPause(pause.Pause{
 		Name:        name,
 		Description: fmt.Sprintf("failures in a row: %d", j.Failures),
 		Jobs:        []string{j.Name},
@@ -110,7 +112,7 @@ func EndFailurePause(tx *txn.Tx, j *txn.Job) {
 	j.FailurePause = ""
 	record := defs.Current(tx.State.Catalog, defs.RefOf(wire.KindPause, name))
 	if record != nil && !isForeignPause(tx, j, name) {
-		DeleteNamed(tx, record, orrery.ReasonOver)
+		DeleteNamed(tx, record, execution.ReasonOver)
 	}
 }
 

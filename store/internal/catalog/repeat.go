@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/pause"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -31,7 +30,7 @@ func SkipRepeat(tx *txn.Tx, j *txn.Job, window *orrerypb.MovedSkip) (name string
 	}
 	author := tx.Author
 	tx.Author = nil // the cluster writes the pause
-	PutNamed(tx, wire.FromPause(orrery.Pause{
+	PutNamed(tx, wire.FromPause(pause.Pause{
 		Name:        name,
 		Description: "its date has already run",
 		Jobs:        []string{j.Name},
@@ -39,13 +38,13 @@ func SkipRepeat(tx *txn.Tx, j *txn.Job, window *orrerypb.MovedSkip) (name string
 		From:        wire.Time(window.FromNs),
 		Until:       wire.Time(window.UntilNs),
 		Timezone:    window.Timezone,
-		Missed:      orrery.MissedSkip,
+		Missed:      pause.MissedSkip,
 	}), former)
 	tx.Author = author
 	return name
 }
 
 // isSkipOf reports whether "orrery job skip" has written p for the job.
-func isSkipOf(j *txn.Job, p orrery.Pause) bool {
+func isSkipOf(j *txn.Job, p pause.Pause) bool {
 	return pause.IsSkip(&p) && p.Jobs[0] == j.Name && p.Scope == j.Scope
 }

@@ -3,11 +3,12 @@ package catalog
 import (
 	"fmt"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/cache"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
@@ -55,9 +56,9 @@ func checkScopeEmpty(tx *txn.Tx, scope string) *orrerypb.Answer {
 		}
 	}
 	left = append(left, secrets.Holdings(tx.KV, scope)...)
-	left = append(left, access.Holdings(tx.KV, scope, tx.At)...)
-	if len(left) > 0 && scope != orrery.AllScopes { // the scope * exists without a definition
-		return apply.Refuse(orrery.Conflict, "scope %q still has %s; move or remove them first",
+	left = append(left, auth.Holdings(tx.KV, scope, tx.At)...)
+	if len(left) > 0 && scope != access.AllScopes { // the scope * exists without a definition
+		return apply.Refuse(check.Conflict, "scope %q still has %s; move or remove them first",
 			scope, apply.JoinNames(left))
 	}
 	return nil

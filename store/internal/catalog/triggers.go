@@ -3,8 +3,9 @@ package catalog
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -31,7 +32,7 @@ func TriggersSince(tx *txn.Tx, def, former *defs.Definition) (since []int64, rep
 	if former == nil {
 		return slices.Repeat([]int64{tx.At}, len(def.Job.Triggers)), nil
 	}
-	edit := orrery.EditTriggers(former.Job.Triggers, def.Job.Triggers)
+	edit := job.EditTriggers(former.Job.Triggers, def.Job.Triggers)
 	for i, trigger := range def.Job.Triggers {
 		at, past := tx.At, []*orrerypb.FormerTrigger(nil)
 		k := edit.Continues[i] // the trigger's position in the former version; negative: it is new
@@ -41,7 +42,7 @@ func TriggersSince(tx *txn.Tx, def, former *defs.Definition) (since []int64, rep
 			}
 		} else if k < 0 {
 			past = predecessorsOf(trigger, former, edit.Ended)
-		} else if at = former.Record.TriggersSinceNs[k]; tx.At-at < int64(orrery.BookingKept) {
+		} else if at = former.Record.TriggersSinceNs[k]; tx.At-at < int64(job.BookingKept) {
 			// Predecessors matter only for BookingKept, because no older file or message starts a run.
 			past = FormerTriggers(former.Record, k)
 		}
@@ -59,7 +60,7 @@ func TriggersSince(tx *txn.Tx, def, former *defs.Definition) (since []int64, rep
 
 // predecessorsOf returns the removed triggers that may have matched the same files or messages as a new trigger,
 // together with their own predecessors. ended has the positions of the removed triggers in former.
-func predecessorsOf(trigger orrery.Trigger, former *defs.Definition, ended []int) (all []*orrerypb.FormerTrigger) {
+func predecessorsOf(trigger job.Trigger, former *defs.Definition, ended []int) (all []*orrerypb.FormerTrigger) {
 	for _, k := range ended {
 		if old := former.Job.Triggers[k]; trigger.MayOverlap(old) {
 			all = append(all, FormerTriggers(former.Record, k)...)
@@ -87,7 +88,7 @@ func FormerTriggers(record *orrerypb.JobRecord, position int) (all []*orrerypb.F
 // need no watching, and have no key. job may be nil.
 func WatchKeys(uid uint64, job *orrerypb.Job) (keys []string) {
 	for i, trigger := range job.GetTriggers() {
-		if trigger.Kind != orrery.TriggerCall {
+		if trigger.Kind != option.TriggerCall {
 			keys = append(keys, records.Watches.Key(uid, uint64(i)))
 		}
 	}

@@ -3,8 +3,8 @@ package catalog
 import (
 	"cmp"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -96,7 +96,7 @@ func HasRules(named *orrerypb.Named) bool {
 // That was the default in 1.0.0, so the pause's file may omit the key. Under newer rules, the same file would also stop
 // chains and waiting executions.
 func rulesOfNamed(tx *txn.Tx, named *orrerypb.Named, former *orrerypb.NamedRecord) uint32 {
-	holdsOnlyDue := named.Pause.GetHolds() == uint32(orrery.HoldsDue)
+	holdsOnlyDue := named.Pause.GetHolds() == uint32(pause.HoldsDue)
 	switch {
 	case !HasRules(named):
 		return 0

@@ -23,11 +23,4 @@
 // queued child into an execution. [NewRepair] creates repairs, and [PlanItems] selects the items of a fan-out.
 //
 // The package neither admits nor closes executions. Callers pass each new execution on to package life.
-//
-// The package assigns these fields of ExecutionRecord, in stored records or in copies:
-//
-//	Author ByIndex ByMember Carried Completes Date DueNs Given HandOver
-//	Inherited ItemRuns Lacking LeftOut Members OfMembers Others Outputs Parent
-//	Parents Partial Prefers Redoes RepairedBy Repairs RequestId Rerun Root
-//	SeenBy SharedGiven Total
 package chains

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -60,7 +60,7 @@ func needsFollowUp(tx *txn.Tx, tree *orrerypb.TreeRecord, x *txn.Execution) bool
 		return false
 	}
 	awaited, parent := StillAwaited(tx, tree, x, x.Others)
-	if parent.GetOutcome() == uint32(orrery.OutcomeCancelled) && tx.Has(feature.Work) {
+	if parent.GetOutcome() == uint32(execution.OutcomeCancelled) && tx.Has(feature.Work) {
 		return false
 	}
 	if parent == nil || len(awaited) >= int(x.Progress.Awaited) {
@@ -93,8 +93,8 @@ func StillAwaited(
 //
 // It does nothing for other executions, for a follow-up that is withdrawn because the original execution has resumed,
 // or during a restore.
-func AbandonFollowUp(tx *txn.Tx, x *txn.Execution, reason orrery.Reason) {
-	if !x.FollowUp || x.Progress != nil || reason == orrery.ReasonResumed || tx.Restoring {
+func AbandonFollowUp(tx *txn.Tx, x *txn.Execution, reason execution.Reason) {
+	if !x.FollowUp || x.Progress != nil || reason == execution.ReasonResumed || tx.Restoring {
 		return
 	}
 	plan, _ := PlanItems(tx, x) // if planning fails, x had no items to run

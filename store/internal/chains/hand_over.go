@@ -6,9 +6,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -48,8 +48,8 @@ func handOverTo(s *txn.State, children []*txn.Job, x *txn.Execution) (h *orreryp
 	for _, child := range children {
 		h = cmp.Or(h, &orrerypb.HandOver{})
 		h.List = h.List ||
-			(orrery.TakesList(child.Def.Job, x.JobName) && !x.FansOut() && !runsOnSeveral(x.Def, x.ExecutionRecord))
-		takes := jobs.TakesWrittenResults(child.Def.Job, x.JobName) || x.Def.Job.FansOut() // through the file of items
+			(job.TakesList(child.Def.Job, x.JobName) && !x.FansOut() && !runsOnSeveral(x.Def, x.ExecutionRecord))
+		takes := job.TakesWrittenResults(child.Def.Job, x.JobName) || x.Def.Job.FansOut() // through the file of items
 		h.Taken = h.Taken || (takes && s.Has(feature.TakenResults))
 		if getsSecretsOf(s, child, x.Scope) {
 			h.Secret = append(h.Secret, child.Def.Job.SecretResults(x.JobName)...)
@@ -68,7 +68,7 @@ const workOfDefinition = 50
 // RequiredFeatures returns the features that a member must support to run the open execution x as part of a chain: to
 // receive the parents' values, and to hand results to the children. def is the definition of x. While x waits for
 // members its hand-over is not fixed yet, so the job's current children are examined.
-func RequiredFeatures(s *txn.State, t *kv.Tx, x *orrerypb.ExecutionRecord, def *defs.Definition) orrery.Features {
+func RequiredFeatures(s *txn.State, t *kv.Tx, x *orrerypb.ExecutionRecord, def *defs.Definition) placement.Features {
 	needs := wire.ParentFeatures(x, &def.Job) | handOverFeatures(x.HandOver, def)
 	if !x.Ready || !s.Has(feature.HandOver) || s.KV.Count(records.Edges.Prefix) == 0 {
 		return needs
@@ -84,7 +84,7 @@ func RequiredFeatures(s *txn.State, t *kv.Tx, x *orrerypb.ExecutionRecord, def *
 
 // RequiredFeaturesOfJob returns the features that a member must support to hand the results of the job's next execution
 // to the job's current children.
-func RequiredFeaturesOfJob(s *txn.State, t *kv.Tx, j *orrerypb.JobState) orrery.Features {
+func RequiredFeaturesOfJob(s *txn.State, t *kv.Tx, j *orrerypb.JobState) placement.Features {
 	if s.KV.Count(records.Edges.Prefix) == 0 {
 		return 0
 	}
@@ -96,7 +96,7 @@ func RequiredFeaturesOfJob(s *txn.State, t *kv.Tx, j *orrerypb.JobState) orrery.
 
 // handOverFeatures returns the features that a member must support to carry out the hand-over h for a job with the
 // definition def. A nil h requires none.
-func handOverFeatures(h *orrerypb.HandOver, def *defs.Definition) (needs orrery.Features) {
+func handOverFeatures(h *orrerypb.HandOver, def *defs.Definition) (needs placement.Features) {
 	if h != nil {
 		needs |= placement.WholeHandOver
 	}
@@ -116,12 +116,12 @@ func handOverFeatures(h *orrerypb.HandOver, def *defs.Definition) (needs orrery.
 // storeHanded stores in slot.Handed the output and the sealed results that an attempt has reported for the children of
 // x. It does nothing if x has no hand-over, or if the result has nothing beyond what the attempt's record keeps anyway.
 func storeHanded(x *txn.Execution, slot *orrerypb.SlotRecord, result *orrerypb.Result) {
-	if x.HandOver == nil || (result.GetHanded() == nil && len(result.GetOutput()) <= orrery.MaxOutputTail) {
+	if x.HandOver == nil || (result.GetHanded() == nil && len(result.GetOutput()) <= execution.MaxOutputTail) {
 		return
 	}
 	// A member of an earlier release sends no Handed, only its output.
 	slot.Handed = cmp.Or(proto.CloneOf(result.Handed), &orrerypb.Handed{Cut: result.Truncated})
-	if len(slot.Handed.Output) == 0 && len(result.Output) > orrery.MaxOutputTail {
+	if len(slot.Handed.Output) == 0 && len(result.Output) > execution.MaxOutputTail {
 		slot.Handed.Output = result.Output
 	}
 }
@@ -153,7 +153,7 @@ func newEnd(tx *txn.Tx, x *txn.Execution, handed HandedOutput) *orrerypb.Parent 
 	}
 	p.MayShorten = tx.Has(feature.ShortOutput)
 	p.CancelledLate = tx.Has(feature.LateCancel) &&
-		x.Outcome == uint32(orrery.OutcomeSucceeded) && x.Cancelling == string(orrery.ReasonUser)
+		x.Outcome == uint32(execution.OutcomeSucceeded) && x.Cancelling == string(execution.ReasonUser)
 	return p
 }
 
@@ -176,7 +176,7 @@ func makeExact(tx *txn.Tx, p *orrerypb.Parent, x *orrerypb.ExecutionRecord, stdo
 // asks for several or all matching members. The last case holds even if only one member matches, so that the shape of
 // the results does not depend on the size of the cluster.
 func runsOnSeveral(def *defs.Definition, x *orrerypb.ExecutionRecord) bool {
-	return len(x.Slots) > 1 || x.Progress != nil || def.Job.Placement(orrery.ClusterConfig{}).Count() != 1
+	return len(x.Slots) > 1 || x.Progress != nil || def.Job.Placement(job.ClusterConfig{}).Count() != 1
 }
 
 // StoreResult keeps in a slot what its last attempt hands on to child jobs: the results and the output. The attempt's

@@ -7,8 +7,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -237,12 +238,12 @@ func GiveToLater(tx *txn.Tx, x *txn.Execution, given map[string]string) {
 	tree := tx.MustLoadTree(x.Root)
 	for _, uid := range laterJobs(tx, x) {
 		j := tx.Job(uid)
-		own := wire.ToGiven(values.GivenTo(tree, uid)).With(orrery.Given{Values: given}).Values
+		own := wire.ToGiven(values.GivenTo(tree, uid)).With(job.Given{Values: given}).Values
 		maps.DeleteFunc(own, func(name, _ string) bool {
 			p, isDeclared := j.Def.Job.Params[name]
 			return !isDeclared || p.Secret
 		})
-		if len(own) > 0 && tx.Rights.May(orrery.RoleRun, j.Scope) {
+		if len(own) > 0 && tx.Rights.May(access.RoleRun, j.Scope) {
 			tree.Given = slices.DeleteFunc(tree.Given, func(k *orrerypb.Correction) bool { return k.Uid == uid })
 			tree.Given = append(tree.Given, &orrerypb.Correction{Uid: uid, Values: &orrerypb.Values{Plain: own}})
 		}

@@ -1,8 +1,8 @@
 package chains
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 	"github.com/orrery-scheduler/orrery/store/internal/values"
@@ -29,19 +29,19 @@ func PlanItems(tx *txn.Tx, x *txn.Execution) (ItemPlan, error) {
 
 // PreviewItems is [PlanItems] for a query. It does not check the reader's rights.
 func PreviewItems(q txn.Query, x *txn.Execution) (ItemPlan, error) {
-	job := &x.Def.Job
-	resolved, err := values.Of(job, x.ExecutionRecord)
+	j := &x.Def.Job
+	resolved, err := values.Of(j, x.ExecutionRecord)
 	if err != nil {
 		return ItemPlan{}, err
 	}
-	if parent := values.FollowedParent(job, x.Parents); parent != nil {
+	if parent := values.FollowedParent(j, x.Parents); parent != nil {
 		return planFollowed(q, x, parent)
 	}
 	if HasList(x) {
 		return PlanRows(x, items.Rows(x.ExecutionRecord)), nil
 	}
-	texts, err := job.Each.Items(resolved, values.NeededParents(job, x.ExecutionRecord))
-	plan := ItemPlan{Total: len(texts), ByIndex: !orrery.KeyedByText(texts)}
+	texts, err := j.Each.Items(resolved, values.NeededParents(j, x.ExecutionRecord))
+	plan := ItemPlan{Total: len(texts), ByIndex: !job.KeyedByText(texts)}
 	for i, text := range texts {
 		plan.Items = append(plan.Items, &orrerypb.Item{Index: uint32(i), Text: text})
 	}

@@ -7,10 +7,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -30,14 +30,14 @@ const maxTablesBytes = wire.MaxMessage / 2
 // AddTables attaches to each parent of x that has fanned out either its item table or the reason why the table cannot
 // be sent. The member writes the tables to a file that the job's command can read. AddTables does nothing unless x is
 // running and its job can read files. x is modified, so it must be a private copy of the record.
-func AddTables(t *kv.Tx, x *orrerypb.ExecutionRecord, job *orrery.Job) {
+func AddTables(t *kv.Tx, x *orrerypb.ExecutionRecord, j *job.Job) {
 	hasTables := slices.ContainsFunc(x.Parents, (*orrerypb.Parent).GetFannedOut)
-	if !hasTables || !facts.IsRunning(x) || !jobs.ReadsFiles(job) {
+	if !hasTables || !facts.IsRunning(x) || !job.ReadsFiles(j) {
 		return
 	}
 	// If the child fans out too, each of its attempts would carry the rows of all items. Such a job gets the tables
 	// only if its options mention the file.
-	wanted := !job.FansOut() || jobs.NamesItemsFile(job.ExecutorConfig)
+	wanted := !j.FansOut() || job.NamesItemsFile(j.ExecutorConfig)
 	var tree *orrerypb.TreeRecord
 	if wanted {
 		tree = load.Tree(t, x.Root)
@@ -47,7 +47,7 @@ func AddTables(t *kv.Tx, x *orrerypb.ExecutionRecord, job *orrery.Job) {
 		switch {
 		case !p.FannedOut:
 		case !wanted:
-			p.TableProblem = "a job that fans out only gets the file if its options name " + jobs.ItemsVariable
+			p.TableProblem = "a job that fans out only gets the file if its options name " + job.ItemsVariable
 		default:
 			p.Table, p.TableProblem = tableForMember(p, tableOf(t, tree, p), room)
 			room -= proto.Size(p.Table)
@@ -135,5 +135,5 @@ func latestTable(t *kv.Tx, tree *orrerypb.TreeRecord, parent *orrerypb.Parent) *
 
 // errTableGone returns the error for a child that needs the item table of parent when the table is no longer kept.
 func errTableGone(parent *orrerypb.Parent) error {
-	return orrery.Invalidf("the items of %s %d are no longer kept; run the chain again", parent.Job, parent.Execution)
+	return check.Invalidf("the items of %s %d are no longer kept; run the chain again", parent.Job, parent.Execution)
 }

@@ -3,7 +3,7 @@ package chains
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/owed"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -18,7 +18,7 @@ func takeLacking(tx *txn.Tx, x, old *txn.Execution) {
 		return
 	}
 	x.Lacking = slices.Clone(old.Lacking)
-	if old.Outcome != uint32(orrery.OutcomeSucceeded) {
+	if old.Outcome != uint32(execution.OutcomeSucceeded) {
 		return
 	}
 	chosen := owed.MissedMembers(tx, old)

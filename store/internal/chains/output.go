@@ -4,10 +4,11 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -29,7 +30,7 @@ type handedStdout struct {
 }
 
 // TakeHandedOutput returns the output that the slots of the closing execution x hold for its children, and removes that
-// output from the record, so that the history stays small. The concatenated output is cut after [orrery.MaxChainOutput]
+// output from the record, so that the history stays small. The concatenated output is cut after [execution.MaxChainOutput]
 // bytes. The outcome of x must be set already.
 func TakeHandedOutput(tx *txn.Tx, x *txn.Execution) (all HandedOutput) {
 	// collectStdout comes first, because it reads the fields Handed and HandOver, which are cleared below.
@@ -54,7 +55,7 @@ func TakeHandedOutput(tx *txn.Tx, x *txn.Execution) (all HandedOutput) {
 	if slices.Equal(stdout, output) {
 		stdout = nil
 	}
-	const limit = orrery.MaxChainOutput
+	const limit = execution.MaxChainOutput
 	all.Handed = &orrerypb.Handed{
 		Output: output[:min(len(output), limit)],
 		Stdout: stdout[:min(len(stdout), limit)],
@@ -87,17 +88,17 @@ func collectStdout(x *txn.Execution) handedStdout {
 	for _, slot := range x.Slots {
 		if text, whole := stdoutOf(x, slot); whole {
 			key := values.ResultKey(x.ExecutionRecord, slot)
-			all[key] = jobs.OutputText(text)
-			if slot.Outcome == uint32(orrery.OutcomeSucceeded) {
+			all[key] = job.OutputText(text)
+			if slot.Outcome == uint32(execution.OutcomeSucceeded) {
 				succeeded[key] = all[key]
 			}
 		}
 	}
 	x.Outputs = nil
-	if x.Outcome != uint32(orrery.OutcomeSucceeded) && x.HandOver != nil {
-		_, x.Outputs = jobs.MergeOutputs(succeeded)
+	if x.Outcome != uint32(execution.OutcomeSucceeded) && x.HandOver != nil {
+		_, x.Outputs = job.MergeOutputs(succeeded)
 	}
-	text, merged := jobs.MergeOutputs(all)
+	text, merged := job.MergeOutputs(all)
 	return handedStdout{text: text, several: true, whole: len(merged) == max(int(x.Total), len(x.Slots))}
 }
 
@@ -108,7 +109,7 @@ func stdoutOf(x *txn.Execution, slot *orrerypb.SlotRecord) (text []byte, whole b
 	if items.IsSpared(slot) { // the output of a late result is not handed on
 		return nil, false
 	}
-	if h.GetNoStdout() || result.GetReason() == string(orrery.ReasonParameters) {
+	if h.GetNoStdout() || result.GetReason() == string(execution.ReasonParameters) {
 		return nil, true
 	}
 	text = firstNonEmpty(h.GetStdout(), firstNonEmpty(h.GetOutput(), result.GetOutput()))
@@ -118,7 +119,7 @@ func stdoutOf(x *txn.Execution, slot *orrerypb.SlotRecord) (text []byte, whole b
 	// Without Handed, text comes from the attempt's record, which combines stdout and stderr. A separate stdout may be
 	// missing for three reasons: the job had no children when the attempt started, the slot exceeded its size limit, or
 	// the execution has closed once before.
-	hasStderr := x.Def.Job.Executor == orrery.ExecutorShell || x.Def.Job.Executor == orrery.ExecutorDocker
+	hasStderr := x.Def.Job.Executor == option.ExecutorShell || x.Def.Job.Executor == option.ExecutorDocker
 	mixed := hasStderr && !x.Elsewhere && len(text) > 0 &&
 		(x.HandOver == nil || slot.ResultsCut || facts.IsReopened(x.ExecutionRecord))
 	return text, !mixed && !result.GetTruncated()

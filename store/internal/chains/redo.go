@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -24,11 +25,11 @@ import (
 func RecallTree(tx *txn.Tx, old *txn.Execution) (*orrerypb.TreeRecord, error) {
 	tree := cmp.Or(load.Tree(tx.KV, old.Root), &orrerypb.TreeRecord{Root: old.Root, Inherited: old.Inherited})
 	if tree.Open > 0 {
-		return nil, orrery.Errorf(orrery.Conflict,
+		return nil, check.Errorf(check.Conflict,
 			"the chain of execution %d has not ended; wait for it, or cancel its open executions first", old.Id)
 	}
 	if id := latestRedoBefore(tx, tx.Job(old.Uid), old.Root); id > old.Id {
-		return nil, orrery.Errorf(orrery.Conflict,
+		return nil, check.Errorf(check.Conflict,
 			"execution %d has redone an earlier job, so the input of execution %d is outdated; continue from there",
 			id, old.Id)
 	}
@@ -103,7 +104,7 @@ func recallParents(tx *txn.Tx, tree *orrerypb.TreeRecord, j *txn.Job, again []ui
 		case latest != nil && isNewerEnd(latest, end):
 			end = endFromHistory(tx, tree, latest)
 		case end == nil && child == nil && parent.DroppedRun >= tree.Root:
-			return orrery.Errorf(orrery.Conflict,
+			return check.Errorf(check.Conflict,
 				"the history no longer has a branch of this chain that a later job needs; run the chain from its first job")
 		case end == nil:
 			continue
@@ -161,7 +162,7 @@ func NewRedo(tx *txn.Tx, old *txn.Execution, tree *orrerypb.TreeRecord) *txn.Exe
 		RerunRows(x, old.ExecutionRecord, items.Rows(old.ExecutionRecord))
 		x.Others = nil
 		x.OfMembers = false
-	case isChosen, orrery.CauseKind(old.Cause) == orrery.CauseBoot:
+	case isChosen, execution.CauseKind(old.Cause) == execution.CauseBoot:
 		for _, slot := range old.Slots {
 			x.Members = append(x.Members, slot.Member)
 		}

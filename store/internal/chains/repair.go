@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -30,7 +30,7 @@ func NewRepair(tx *txn.Tx, old *txn.Execution) *txn.Execution {
 	RecallRows(tx, old)
 	x := inPlaceOf(tx, old)
 	x.Completes = old.Completes ||
-		(old.Outcome == uint32(orrery.OutcomeSucceeded) && owed.MissesMembers(old.ExecutionRecord))
+		(old.Outcome == uint32(execution.OutcomeSucceeded) && owed.MissesMembers(old.ExecutionRecord))
 	x.Redoes = old.Redoes && !facts.CountsInChain(old.ExecutionRecord)
 	x.ItemRuns = old.ItemRuns
 	x.Members = old.Members
@@ -45,7 +45,7 @@ func NewRepair(tx *txn.Tx, old *txn.Execution) *txn.Execution {
 	}
 	// The work of a pinned execution belongs to particular members or items. Any other repair is placed afresh.
 	pinned := len(old.Members) > 0 || runsOnSeveral(x.Def, old.ExecutionRecord) ||
-		orrery.CauseKind(old.Cause) == orrery.CauseBoot
+		execution.CauseKind(old.Cause) == execution.CauseBoot
 	if ((pinned && len(old.Slots) > 0) || len(old.Others) > 0) && !tx.Knob("repair-reruns-all") {
 		rerunFailed(tx, x, old.ExecutionRecord)
 	}
@@ -56,7 +56,7 @@ func NewRepair(tx *txn.Tx, old *txn.Execution) *txn.Execution {
 
 // inPlaceOf returns a new execution with the work, the parents and the values of old.
 func inPlaceOf(tx *txn.Tx, old *txn.Execution) *txn.Execution {
-	x := tx.NewExecution(tx.Job(old.Uid), orrery.CauseRepair)
+	x := tx.NewExecution(tx.Job(old.Uid), execution.CauseRepair)
 	x.Repairs = old.Id
 	x.Author = tx.Author
 	x.RequestId = tx.Request
@@ -100,7 +100,7 @@ func replaceInTree(tx *txn.Tx, x, old *txn.Execution, tree *orrerypb.TreeRecord)
 // WithdrawValues keeps the values of a repair that nobody has approved from reaching later repairs and the jobs that
 // follow. Those get the values of the execution that x was to repair. Call it when x closes.
 func WithdrawValues(tx *txn.Tx, x *txn.Execution) {
-	isRefused := x.Approval.GetRejected() || x.Reason == string(orrery.ReasonUnapproved)
+	isRefused := x.Approval.GetRejected() || x.Reason == string(execution.ReasonUnapproved)
 	if !isRefused || x.SharedGiven != nil || !tx.Has(feature.Work) {
 		return
 	}
@@ -171,7 +171,7 @@ func rerunFailed(tx *txn.Tx, x *txn.Execution, old *orrerypb.ExecutionRecord) {
 	again := map[string]bool{}
 	for i, slot := range old.Slots {
 		key := values.ResultKey(old, slot)
-		if slot.Outcome == uint32(orrery.OutcomeSucceeded) || again[key] {
+		if slot.Outcome == uint32(execution.OutcomeSucceeded) || again[key] {
 			continue
 		}
 		again[key] = true

@@ -7,9 +7,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
@@ -114,7 +113,7 @@ func SealedResults(x *orrerypb.ExecutionRecord, leftOut []string) map[string][]b
 		own := byMember[member]
 		if !slices.Contains(leftOut, member) {
 			for path, sealed := range own.Sealed {
-				name, rest := orrery.Parent{Results: own.Plain}.ResultPath(path)
+				name, rest := job.Parent{Results: own.Plain}.ResultPath(path)
 				all[name+"."+member+rest] = sealed
 			}
 		}
@@ -161,7 +160,7 @@ func partialResults(tx *txn.Tx, x *orrerypb.ExecutionRecord, results map[string]
 		names.add(maps.Keys(byKey[key].Plain))
 		// Earlier versions of the state dropped results without recording their names.
 		if len(byKey[key].Plain)+len(x.Partial) == 0 {
-			names.names[jobs.UnknownResults] = true
+			names.names[job.UnknownResults] = true
 		}
 	}
 	return names.sorted()
@@ -169,7 +168,7 @@ func partialResults(tx *txn.Tx, x *orrerypb.ExecutionRecord, results map[string]
 
 // maxPartialBytes limits the total length of the names of an execution's partial results. It allows a name of 16 bytes
 // for each item of the longest possible list.
-const maxPartialBytes = 16 * orrery.MaxItems
+const maxPartialBytes = 16 * job.MaxItems
 
 // nameSet is a set of result names whose total length is at most maxPartialBytes. If a name does not fit, the set gets
 // the placeholder [jobs.UnknownResults] instead.
@@ -204,7 +203,7 @@ func (s *nameSet) add(names iter.Seq[string]) {
 		case s.taken[name]:
 			s.names[name] = true
 		case s.size+len(name) > maxPartialBytes:
-			s.names[jobs.UnknownResults] = true
+			s.names[job.UnknownResults] = true
 		default:
 			s.names[name] = true
 			s.size += len(name)

@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -79,7 +80,7 @@ func addEnd(tx *txn.Tx, tree *orrerypb.TreeRecord, x *txn.Execution, handed Hand
 	if replaces {
 		propagateRepair(tx, tree, x)
 	}
-	if x.Outcome != uint32(orrery.OutcomeSucceeded) && !x.Gone && tx.Has(feature.Values) {
+	if x.Outcome != uint32(execution.OutcomeSucceeded) && !x.Gone && tx.Has(feature.Values) {
 		tree.Broken = append(tree.Broken, x.Id)
 	}
 	for _, uid := range dependents {
@@ -115,7 +116,7 @@ func noteStarter(tx *txn.Tx, tree *orrerypb.TreeRecord, x *txn.Execution) {
 // IdentityOf returns a copy of author with only the fields that tell one person from another. It returns nil if the
 // author is nil, has no name or is anonymous.
 func IdentityOf(author *orrerypb.Author) *orrerypb.Author {
-	if author.GetWho() == "" || author.Way == access.WayAnonymous {
+	if author.GetWho() == "" || author.Way == auth.WayAnonymous {
 		return nil
 	}
 	return &orrerypb.Author{Who: author.Who, Person: author.Person, Maker: author.Maker}
@@ -142,22 +143,22 @@ func decideJoins(tx *txn.Tx, tree *orrerypb.TreeRecord, last *txn.Execution) {
 
 // MatchNeeds reports whether the ends in a tree satisfy the needs of a job: all needs or, with "join: any", at least
 // one. parents are the ends of all jobs that the job needs, whatever their outcomes, in the order of ended.
-func MatchNeeds(job orrery.Job, ended []*orrerypb.Parent) (parents []*orrerypb.Parent, ok bool) {
+func MatchNeeds(j job.Job, ended []*orrerypb.Parent) (parents []*orrerypb.Parent, ok bool) {
 	for _, p := range ended {
-		if slices.ContainsFunc(job.Needs, func(n orrery.Need) bool { return n.Job == p.Job }) {
+		if slices.ContainsFunc(j.Needs, func(n job.Need) bool { return n.Job == p.Job }) {
 			parents = append(parents, p)
 		}
 	}
 	satisfied := 0
-	for _, need := range job.Needs {
-		if meetsNeed(&job, need, parents) {
+	for _, need := range j.Needs {
+		if meetsNeed(&j, need, parents) {
 			satisfied++
 		}
 	}
-	if job.Join == orrery.JoinAny {
+	if j.Join == job.JoinAny {
 		return parents, satisfied > 0
 	}
-	return parents, satisfied == len(job.Needs)
+	return parents, satisfied == len(j.Needs)
 }
 
 // FollowsCancel reports whether the chained execution x exists only because a cancel came too late to stop one of its
@@ -171,7 +172,7 @@ func FollowsCancel(x *txn.Execution) bool {
 	asRequested := slices.Clone(x.Parents)
 	for i, p := range asRequested {
 		if p.CancelledLate {
-			asRequested[i] = &orrerypb.Parent{Job: p.Job, Outcome: uint32(orrery.OutcomeCancelled)}
+			asRequested[i] = &orrerypb.Parent{Job: p.Job, Outcome: uint32(execution.OutcomeCancelled)}
 		}
 	}
 	_, wouldRun := MatchNeeds(x.Def.Job, asRequested)
@@ -181,11 +182,11 @@ func FollowsCancel(x *txn.Execution) bool {
 // meetsNeed reports whether one of parents satisfies the given need of a job. Normally the parent's outcome must match
 // the need's condition. If the job follows the parent's items, a failed or lost parent also satisfies the need,
 // provided that at least one item has succeeded or was marked as done.
-func meetsNeed(job *orrery.Job, need orrery.Need, parents []*orrerypb.Parent) bool {
+func meetsNeed(job *job.Job, need job.Need, parents []*orrerypb.Parent) bool {
 	followed := values.FollowedParent(job, parents)
 	return slices.ContainsFunc(parents, func(p *orrerypb.Parent) bool {
 		bringsItems := p == followed && facts.IsFailure(p.Outcome) && p.RowsDone > 0
-		return p.Job == need.Job && (need.On.Matches(orrery.Outcome(p.Outcome)) || bringsItems)
+		return p.Job == need.Job && (need.On.Matches(execution.Outcome(p.Outcome)) || bringsItems)
 	})
 }
 
@@ -264,7 +265,7 @@ func TakeFromOutbox(tx *txn.Tx, key *orrerypb.OutboxKey) (*txn.Job, *txn.Executi
 		j.Outbox--
 		tx.SaveJob(j)
 	}
-	x := tx.NewExecution(j, orrery.CauseChain)
+	x := tx.NewExecution(j, execution.CauseChain)
 	x.Root = row.Root
 	x.Parents = ParentsFor(tx, j, row.Parents)
 	x.Date = row.Date

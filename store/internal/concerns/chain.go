@@ -3,8 +3,8 @@ package concerns
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
@@ -110,7 +110,7 @@ func (in *inspection) checkDisabledLink(uid uint64) {
 	}
 	j := stored.Brief().State
 	def := in.State.Definition(in.KV, uid, j.Version)
-	hasEnabledParent := slices.ContainsFunc(def.Job.Needs, func(n orrery.Need) bool {
+	hasEnabledParent := slices.ContainsFunc(def.Job.Needs, func(n job.Need) bool {
 		parent, exists := load.UID(in.KV, n.Job)
 		return exists && !in.State.JobIndex.Disabled.Contains(parent)
 	})
@@ -136,14 +136,14 @@ func (in *inspection) checkDisabledLink(uid uint64) {
 // cutOffBy returns the enabled jobs that no chain can start unless the named job succeeds, nearest first.
 func (in *inspection) cutOffBy(name string) (all []*orrerypb.JobState) {
 	cut := map[string]bool{name: true}
-	isCut := func(n orrery.Need) bool { return cut[n.Job] && n.On == orrery.NeedSuccess }
-	isOpen := func(n orrery.Need) bool { return !isCut(n) }
+	isCut := func(n job.Need) bool { return cut[n.Job] && n.On == job.NeedSuccess }
+	isOpen := func(n job.Need) bool { return !isCut(n) }
 	for queue := []string{name}; len(queue) > 0 && len(cut) < txn.MaxLinked; queue = queue[1:] {
 		for _, uid := range load.ChildIDs(in.KV, queue[0]) {
 			j := load.Job(in.KV, uid)
-			job := &in.State.Definition(in.KV, uid, j.Version).Job
-			hasOtherWay := job.Join == orrery.JoinAny && slices.ContainsFunc(job.Needs, isOpen)
-			if cut[j.Name] || hasOtherWay || !slices.ContainsFunc(job.Needs, isCut) {
+			def := &in.State.Definition(in.KV, uid, j.Version).Job
+			hasOtherWay := def.Join == job.JoinAny && slices.ContainsFunc(def.Needs, isOpen)
+			if cut[j.Name] || hasOtherWay || !slices.ContainsFunc(def.Needs, isCut) {
 				continue
 			}
 			cut[j.Name] = true

@@ -3,9 +3,11 @@ package concerns
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -37,7 +39,7 @@ func (in *inspection) blame(c *orrerypb.Concern, culprit *orrerypb.JobState, bro
 		c.Culprit = answers.ForeignJob(culprit.Scope)
 		return
 	}
-	c.Elsewhere = (&lazy.Job{Query: in.Query, UID: culprit.Uid}).Text(field.JobExecutor) == orrery.ExecutorElsewhere
+	c.Elsewhere = (&lazy.Job{Query: in.Query, UID: culprit.Uid}).Text(field.JobExecutor) == option.ExecutorElsewhere
 	c.Culprit = culprit.Name
 	switch {
 	case broken == nil || broken.SkippedToNs != 0 || !lazy.SeesExecution(in.Query, broken):
@@ -78,9 +80,9 @@ func awaitedParent(q txn.Query, x *orrerypb.ExecutionRecord) *orrerypb.Execution
 	if j.Deleted {
 		return nil
 	}
-	name := jobs.Followed(&q.State.Definition(q.KV, j.Uid, j.Version).Job)
+	name := job.Followed(&q.State.Definition(q.KV, j.Uid, j.Version).Job)
 	parent := load.Execution(q.KV, facts.ParentNamed(load.BriefTree(q.KV, x.Root).GetEnded(), name).GetExecution())
-	if parent.GetRoot() != x.Root || parent.Outcome == uint32(orrery.OutcomeSucceeded) ||
+	if parent.GetRoot() != x.Root || parent.Outcome == uint32(execution.OutcomeSucceeded) ||
 		load.Job(q.KV, parent.Uid).Deleted {
 		return nil
 	}
@@ -114,14 +116,14 @@ func (in *inspection) failedUpstream(
 		seen[names[0]] = true
 		j := load.Job(in.KV, uid)
 		def, next := in.State.WithSchedule(in.KV, uid, j.Version), wire.Time(facts.NextDue(j))
-		if !next.IsZero() && def.Schedule != nil && def.Schedule.DateOf(next) == orrery.Date(waiter.Date) {
+		if !next.IsZero() && def.Schedule != nil && def.Schedule.DateOf(next) == schedule.Date(waiter.Date) {
 			continue
 		}
 		if x := in.failureOn(j, waiter.Date); x != nil {
 			return j, x
 		}
 		// A job that has not run for the date at all may itself be waiting for a failed parent.
-		if j.Open == 0 && facts.EndOn(j.Ends, orrery.Date(waiter.Date)) == orrery.OutcomeNone {
+		if j.Open == 0 && facts.EndOn(j.Ends, schedule.Date(waiter.Date)) == execution.OutcomeNone {
 			names = append(names, facts.NamesOfNeeds(def.Record.Job.Needs)...)
 		}
 	}
@@ -140,7 +142,7 @@ func (in *inspection) failureOn(j *orrerypb.JobState, date int32) (failure *orre
 	if u := owed.OwnUndone(in.KV, j, work.Key{Date: date}); u != nil && !u.Missed {
 		return load.Execution(in.KV, u.Execution)
 	}
-	if facts.IsFailure(uint32(facts.EndOn(j.Ends, orrery.Date(date)))) {
+	if facts.IsFailure(uint32(facts.EndOn(j.Ends, schedule.Date(date)))) {
 		in.ScanLatest(records.Runs.Of(j.Uid), func(x *orrerypb.ExecutionRecord) bool {
 			if x.Date == date && facts.IsFailure(x.Outcome) {
 				failure = x

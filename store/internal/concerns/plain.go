@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/lazy"
@@ -67,10 +67,10 @@ func (in *inspection) plainFailureOf(uid uint64) (f plainFailure, isPlain bool) 
 		undone = value
 		return false
 	})
-	reason := orrery.Reason(peek.Bytes(undone, field.UndoneReason))
+	reason := execution.Reason(peek.Bytes(undone, field.UndoneReason))
 	isSpecial := peek.HasAny(undone,
 		field.UndoneMissed, field.UndoneBooking, field.UndoneChained, field.UndoneFormer, field.UndoneBehind)
-	if isSpecial || (reason != orrery.ReasonExit && reason != orrery.ReasonTimeout) {
+	if isSpecial || (reason != execution.ReasonExit && reason != execution.ReasonTimeout) {
 		return f, false
 	}
 	return plainFailure{uid, job.Name(), int64(peek.Number(undone, field.UndoneSince))}, true

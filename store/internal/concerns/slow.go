@@ -1,15 +1,15 @@
 package concerns
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 )
 
 // checkSlow adds a concern for the oldest open execution of a job that was reported as slow.
 func (in *inspection) checkSlow(uid uint64) {
 	j := in.watchedJob(uid)
-	if orrery.News(j.GetTrouble())&orrery.NewsSlow == 0 {
+	if job.News(j.GetTrouble())&job.NewsSlow == 0 {
 		return
 	}
 	for _, id := range load.OpenIDs(in.KV, uid) {

@@ -6,11 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/queue"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
@@ -98,7 +99,7 @@ func (in *inspection) whyHanging(j *orrerypb.JobState, x *orrerypb.ExecutionReco
 	}
 	run.Beside = why.Beside
 	run.FillsSlots = why.Fills != ""
-	run.MayLast = def.Job.Timeout > 0 || def.Job.Deadline > 0 || orrery.CauseKind(x.Cause) == orrery.CauseBoot
+	run.MayLast = def.Job.Timeout > 0 || def.Job.Deadline > 0 || execution.CauseKind(x.Cause) == execution.CauseBoot
 	resource, wanted := in.blockedResource(x)
 	why.Resource = resource
 	run.Blocked = min(max(run.Blocked, wanted), run.Ran)
@@ -116,16 +117,16 @@ func (in *inspection) pileBeside(x *orrerypb.ExecutionRecord) (n uint64, filled 
 	in.KV.Scan(records.Open.Of(x.Uid), "", func(key, _ string) bool {
 		left--
 		other := load.Execution(in.KV, records.LastNumber(key))
-		isBeside := other.Id != x.Id && orrery.CauseKind(other.Cause) == orrery.CauseScheduled
+		isBeside := other.Id != x.Id && execution.CauseKind(other.Cause) == execution.CauseScheduled
 		if !facts.IsRunning(other) || other.Elsewhere || (other.Id != x.Id && !isBeside) {
 			return left > 0
 		}
 		if isBeside {
 			n++
 		}
-		cost := int64(jobs.Cost(&in.State.Definition(in.KV, other.Uid, other.JobVersion).Job))
+		cost := int64(job.Cost(&in.State.Definition(in.KV, other.Uid, other.JobVersion).Job))
 		for _, slot := range other.Slots { // a fan-out has none here, and its own limits
-			if slot.State == uint32(orrery.StateRunning) {
+			if slot.State == uint32(execution.StateRunning) {
 				held[slot.Member] += cost
 			}
 		}
@@ -133,7 +134,7 @@ func (in *inspection) pileBeside(x *orrerypb.ExecutionRecord) (n uint64, filled 
 	})
 	for _, member := range slices.Sorted(maps.Keys(held)) {
 		slots := in.slots[member]
-		if n > 0 && slots > 0 && held[member]/jobs.ProcessCost >= max(2, slots-queue.Headroom(slots)) {
+		if n > 0 && slots > 0 && held[member]/job.ProcessCost >= max(2, slots-queue.Headroom(slots)) {
 			return n, member
 		}
 	}
@@ -144,7 +145,7 @@ func (in *inspection) pileBeside(x *orrerypb.ExecutionRecord) (n uint64, filled 
 func (in *inspection) runningSince(id uint64) int64 {
 	since := in.now.UnixNano()
 	for _, slot := range txn.LoadSlots(in.KV, load.Execution(in.KV, id)).Slots {
-		if last := facts.LastAttempt(slot); last != nil && slot.State == uint32(orrery.StateRunning) {
+		if last := facts.LastAttempt(slot); last != nil && slot.State == uint32(execution.StateRunning) {
 			since = min(since, last.AssignedNs)
 		}
 	}
@@ -155,8 +156,8 @@ func (in *inspection) runningSince(id uint64) int64 {
 // or a full queue.
 func (in *inspection) skipsSince(j *orrerypb.JobState, since int64) (n uint64) {
 	in.ScanLatest(records.Skips.Of(j.Uid), func(x *orrerypb.ExecutionRecord) bool {
-		reason := orrery.Reason(x.Reason)
-		if x.ClosedNs > since && (reason == orrery.ReasonOverlap || reason == orrery.ReasonQueueFull) {
+		reason := execution.Reason(x.Reason)
+		if x.ClosedNs > since && (reason == execution.ReasonOverlap || reason == execution.ReasonQueueFull) {
 			n += max(x.Skips, 1)
 		}
 		return x.ClosedNs > since
@@ -203,7 +204,7 @@ func (in *inspection) whyWaitingInVain(j *orrerypb.JobState, x *orrerypb.Executi
 		return nil
 	}
 	for _, name := range x.WaitsFor {
-		outlook := in.outlookOf(name, orrery.Date(x.Date), map[string]outlook{})
+		outlook := in.outlookOf(name, schedule.Date(x.Date), map[string]outlook{})
 		if outlook < notDue {
 			continue
 		}
@@ -233,7 +234,7 @@ const (
 
 // outlookOf predicts whether the named job will still run for a date. In doubt the answer is mayRun, as for a job that
 // people or triggers start. known caches the answers for the jobs visited so far.
-func (in *inspection) outlookOf(name string, date orrery.Date, known map[string]outlook) (o outlook) {
+func (in *inspection) outlookOf(name string, date schedule.Date, known map[string]outlook) (o outlook) {
 	uid, exists := load.UID(in.KV, name)
 	if former, seen := known[name]; seen || !exists || len(known) >= txn.MaxLinked {
 		return former
@@ -243,13 +244,13 @@ func (in *inspection) outlookOf(name string, date orrery.Date, known map[string]
 	j := load.Job(in.KV, uid)
 	def, next := in.State.WithSchedule(in.KV, uid, j.Version), wire.Time(facts.NextDue(j))
 	switch {
-	case j.Disabled && j.Open == j.Waiting && (j.Open > 0 || facts.EndOn(j.Ends, date) != orrery.OutcomeSucceeded):
+	case j.Disabled && j.Open == j.Waiting && (j.Open > 0 || facts.EndOn(j.Ends, date) != execution.OutcomeSucceeded):
 		return keptDisabled
 	case j.Open+j.Outbox+j.Bookings > 0, len(def.Job.Triggers) > 0:
 		return mayRun
 	case !next.IsZero() && def.Schedule != nil && def.Schedule.DateOf(next) <= date:
 		return mayRun
-	case facts.EndOn(j.Ends, date) == orrery.OutcomeSucceeded:
+	case facts.EndOn(j.Ends, date) == execution.OutcomeSucceeded:
 		return hasSucceeded
 	case len(def.Job.Needs) == 0:
 		return pick.If(next.IsZero() && j.LastDecidedNs <= def.Record.UpdatedNs, mayRun, notDue)
@@ -260,7 +261,7 @@ func (in *inspection) outlookOf(name string, date orrery.Date, known map[string]
 		parent := in.outlookOf(need.Job, date, known)
 		best, worst = min(best, parent), max(worst, parent)
 	}
-	if best == mayRun && (def.Job.Join != orrery.JoinAll || worst != keptDisabled) {
+	if best == mayRun && (def.Job.Join != job.JoinAll || worst != keptDisabled) {
 		return mayRun
 	}
 	return max(worst, notDue)

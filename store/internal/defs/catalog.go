@@ -4,10 +4,12 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
@@ -19,18 +21,18 @@ type Catalog struct {
 	settings          *orrerypb.ClusterConfig
 	versions          map[string][]NamedVersion // the kept versions of each definition by ref, oldest first
 
-	calendars     *orrery.Calendars            // the current version of every calendar
-	plans         map[string]*orrery.PausePlan // the parsed pauses by ref, except the unreadable pauses
-	jobs, members orrery.Pauses                // the parsed pauses, split into pauses of jobs and pauses of members
-	unreadable    map[string]string            // the error for each pause that this server cannot parse, by name
-	pausesUsing   map[string][]string          // the names of the pauses that use a calendar, by the calendar's ref
-	scopes        access.Scopes
+	calendars     *schedule.Calendars    // the current version of every calendar
+	plans         map[string]*pause.Plan // the parsed pauses by ref, except the unreadable pauses
+	jobs, members pause.Pauses           // the parsed pauses, split into pauses of jobs and pauses of members
+	unreadable    map[string]string      // the error for each pause that this server cannot parse, by name
+	pausesUsing   map[string][]string    // the names of the pauses that use a calendar, by the calendar's ref
+	scopes        auth.Scopes
 }
 
 // NamedVersion is one version of a calendar, pause, resource or scope.
 type NamedVersion struct {
 	*orrerypb.NamedRecord
-	calendar *orrery.Calendars // for a calendar, a set that contains only this version; otherwise nil
+	calendar *schedule.Calendars // for a calendar, a set that contains only this version; otherwise nil
 }
 
 // ParseVersion returns the NamedVersion for a record. Only a calendar is parsed here; pauses and scopes are parsed when
@@ -39,7 +41,7 @@ func ParseVersion(record *orrerypb.NamedRecord) NamedVersion {
 	if record.Named.GetKind() != wire.KindCalendar {
 		return NamedVersion{NamedRecord: record}
 	}
-	return NamedVersion{record, orrery.NewCalendars(wire.ToCalendar(record.Named))}
+	return NamedVersion{record, schedule.NewCalendars(wire.ToCalendar(record.Named))}
 }
 
 // RefOf returns the ref of a named definition, such as "calendar/holidays", which is unique among all kinds.
@@ -133,7 +135,7 @@ func OrEmpty(c *Catalog) *Catalog {
 func (c *Catalog) Revision() uint64 { return OrEmpty(c).revision }
 
 // Calendars returns the current calendars.
-func (c *Catalog) Calendars() *orrery.Calendars { return OrEmpty(c).calendars }
+func (c *Catalog) Calendars() *schedule.Calendars { return OrEmpty(c).calendars }
 
 // Current returns the latest version of the named definition with the given ref, or nil if it does not exist.
 func Current(c *Catalog, ref string) *orrerypb.NamedRecord {
@@ -189,17 +191,17 @@ func CalendarsOf(days *orrerypb.Days) []string {
 
 // mergeCalendars sets c.calendars to the latest version of every calendar.
 func (c *Catalog) mergeCalendars() {
-	var sets []*orrery.Calendars
+	var sets []*schedule.Calendars
 	for _, versions := range c.versions {
 		if set := versions[len(versions)-1].calendar; set != nil {
 			sets = append(sets, set)
 		}
 	}
-	c.calendars = orrery.MergeCalendars(sets...)
+	c.calendars = schedule.MergeCalendars(sets...)
 }
 
 // config returns the cluster's settings with the given calendars.
-func (c *Catalog) config(calendars *orrery.Calendars) orrery.ClusterConfig {
+func (c *Catalog) config(calendars *schedule.Calendars) job.ClusterConfig {
 	config := wire.ToConfig(c.settings).WithDefaults()
 	config.Calendars = calendars
 	return config

@@ -3,8 +3,8 @@ package defs
 import (
 	"cmp"
 
-	"github.com/orrery-scheduler/orrery"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -16,20 +16,20 @@ type Definition struct {
 
 	// Job has its defaults filled in, except for Timezone and Compat, whose zero values stand for the cluster's
 	// settings.
-	Job orrery.Job
+	Job job.Job
 
 	// Schedule is parsed with the cluster's settings. It is nil until it has been parsed, and also if Unreadable is
 	// set.
-	Schedule *orrery.Schedule
+	Schedule *schedule.Schedule
 
 	// Unreadable says why this server cannot parse the schedule: its time zone data lack a zone that was known to the
 	// server that accepted the job.
 	Unreadable error
 
-	Zone      string            // the cluster's time zone that Schedule was parsed with; "" if not parsed yet
-	Calendars *orrery.Calendars // the calendars that Schedule was parsed with; nil if the job names none
+	Zone      string              // the cluster's time zone that Schedule was parsed with; "" if not parsed yet
+	Calendars *schedule.Calendars // the calendars that Schedule was parsed with; nil if the job names none
 
-	Compat orrery.Compat // the cluster's compatibility mode when the defaults of Job were filled in
+	Compat schedule.Compat // the cluster's compatibility mode when the defaults of Job were filled in
 
 	readsDate bool
 	elsewhere bool     // the job runs outside the cluster, and the state supports pings
@@ -38,29 +38,29 @@ type Definition struct {
 }
 
 // Define decodes one version of a job, and parses its schedule with the given settings of the cluster.
-func Define(record *orrerypb.JobRecord, c orrery.ClusterConfig) *Definition {
+func Define(record *orrerypb.JobRecord, c job.ClusterConfig) *Definition {
 	return WithSettings(Decode(record, c.Compat), c)
 }
 
 // Decode decodes one version of a job, with the defaults of the cluster's compatibility mode. It leaves Schedule nil,
 // because applying log entries does not need schedules. [WithSettings] parses the schedule on demand.
-func Decode(record *orrerypb.JobRecord, compat orrery.Compat) *Definition {
-	job := wire.ToJob(record.Job)
-	zone := job.Timezone
-	job = job.WithDefaults(orrery.ClusterConfig{Compat: compat})
-	job.Timezone = zone
+func Decode(record *orrerypb.JobRecord, compat schedule.Compat) *Definition {
+	j := wire.ToJob(record.Job)
+	zone := j.Timezone
+	j = j.WithDefaults(job.ClusterConfig{Compat: compat})
+	j.Timezone = zone
 	def := &Definition{
 		Record:    record,
-		Job:       job,
+		Job:       j,
 		Compat:    compat,
-		readsDate: jobs.ReadsDate(&job),
-		elsewhere: job.Elsewhere(),
+		readsDate: job.ReadsDate(&j),
+		elsewhere: j.Elsewhere(),
 		calendars: CalendarsOf(record.Job.GetDays()),
 	}
 	for _, name := range def.calendars {
 		def.refs = append(def.refs, RefOf(wire.KindCalendar, name))
 	}
-	for name := range job.Uses {
+	for name := range j.Uses {
 		def.refs = append(def.refs, RefOf(wire.KindResource, name))
 	}
 	return def
@@ -69,7 +69,7 @@ func Decode(record *orrerypb.JobRecord, compat orrery.Compat) *Definition {
 // DecodeWithoutPings is like [Decode], for a state whose version does not support pings yet. In such a state, the
 // executor "elsewhere" is an ordinary plugin, so the job does not get the defaults of jobs that run outside the
 // cluster.
-func DecodeWithoutPings(record *orrerypb.JobRecord, compat orrery.Compat) *Definition {
+func DecodeWithoutPings(record *orrerypb.JobRecord, compat schedule.Compat) *Definition {
 	def := Decode(record, compat)
 	if def.Job.Elsewhere() {
 		plain := wire.ToJob(record.Job)
@@ -83,7 +83,7 @@ func DecodeWithoutPings(record *orrerypb.JobRecord, compat orrery.Compat) *Defin
 
 // WithSettings returns a definition whose schedule is parsed with the time zone and calendars of c. The result is d
 // itself if d was already parsed with those settings, and otherwise a copy.
-func WithSettings(d *Definition, c orrery.ClusterConfig) *Definition {
+func WithSettings(d *Definition, c job.ClusterConfig) *Definition {
 	c = c.WithDefaults()
 	if len(d.calendars) == 0 {
 		c.Calendars = nil
@@ -94,7 +94,7 @@ func WithSettings(d *Definition, c orrery.ClusterConfig) *Definition {
 	parsed := *d // d may be shared
 	parsed.Zone = c.Zone
 	parsed.Calendars = c.Calendars
-	parsed.Schedule, parsed.Unreadable = orrery.ParseSchedule(d.Job.ScheduleSpec(c, wire.Time(d.Record.CreatedNs)))
+	parsed.Schedule, parsed.Unreadable = schedule.Parse(d.Job.ScheduleSpec(c, wire.Time(d.Record.CreatedNs)))
 	return &parsed
 }
 
@@ -119,15 +119,15 @@ func RunsElsewhere(d *Definition) bool { return d.elsewhere }
 // IsDkronCompatible reports whether a job behaves as it would in Dkron, by its own compat setting or else by the
 // cluster's. It is false for a nil d.
 func IsDkronCompatible(d *Definition) bool {
-	return d != nil && cmp.Or(d.Job.Compat, d.Compat) == orrery.CompatDkron
+	return d != nil && cmp.Or(d.Job.Compat, d.Compat) == schedule.CompatDkron
 }
 
 // OverlapOf returns the overlap policy that applies to a job. hasJobEnds says whether the state has feature.JobEnds.
 // With that feature, an ephemeral job, which ends with its first success, skips overlapping runs instead of allowing
 // them.
-func OverlapOf(def *Definition, hasJobEnds bool) orrery.Overlap {
-	if hasJobEnds && def.Record.Job.Ephemeral && def.Job.Overlap == orrery.OverlapAllow {
-		return orrery.OverlapSkip
+func OverlapOf(def *Definition, hasJobEnds bool) job.Overlap {
+	if hasJobEnds && def.Record.Job.Ephemeral && def.Job.Overlap == job.OverlapAllow {
+		return job.OverlapSkip
 	}
 	return def.Job.Overlap
 }

@@ -4,30 +4,31 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // Pauses returns all readable pauses, including those that have ended: first the pauses of jobs, then the pauses of
 // members, each sorted by name.
-func (c *Catalog) Pauses() orrery.Pauses { return slices.Concat(OrEmpty(c).jobs, OrEmpty(c).members) }
+func (c *Catalog) Pauses() pause.Pauses { return slices.Concat(OrEmpty(c).jobs, OrEmpty(c).members) }
 
 // AllJobPauses returns the pauses of jobs, whether or not they are in force.
-func AllJobPauses(c *Catalog) orrery.Pauses { return OrEmpty(c).jobs }
+func AllJobPauses(c *Catalog) pause.Pauses { return OrEmpty(c).jobs }
 
 // JobPauses returns the pauses of jobs that are in force at any time between from and to, inclusive.
-func (c *Catalog) JobPauses(from, to time.Time) orrery.Pauses {
+func (c *Catalog) JobPauses(from, to time.Time) pause.Pauses {
 	return inForceDuring(OrEmpty(c).jobs, from, to)
 }
 
 // MemberPauses returns the pauses of members that are in force at any time between from and to, inclusive.
-func (c *Catalog) MemberPauses(from, to time.Time) orrery.Pauses {
+func (c *Catalog) MemberPauses(from, to time.Time) pause.Pauses {
 	return inForceDuring(OrEmpty(c).members, from, to)
 }
 
-func inForceDuring(pauses orrery.Pauses, from, to time.Time) (found orrery.Pauses) {
+func inForceDuring(pauses pause.Pauses, from, to time.Time) (found pause.Pauses) {
 	for _, pause := range pauses {
 		if window, ok := pause.Window(from); ok && !window.From.After(to) {
 			found = append(found, pause)
@@ -72,9 +73,9 @@ func PausesNaming(c *Catalog, calendarRef string) []string {
 const endedBatch = 4
 
 // EndedPauses returns the names of the next few pauses that can be deleted. Such a pause will never be in force again,
-// and has been neither in force nor edited for [orrery.PauseKept].
+// and has been neither in force nor edited for [pause.PauseKept].
 func EndedPauses(c *Catalog, now time.Time) (names []string) {
-	before := now.Add(-orrery.PauseKept)
+	before := now.Add(-pause.PauseKept)
 	for _, pause := range c.Pauses() {
 		_, hasWindow := pause.Window(before)
 		if !hasWindow && Current(c, RefOf(wire.KindPause, pause.Name)).UpdatedNs < before.UnixNano() {
@@ -91,10 +92,10 @@ func EndedPauses(c *Catalog, now time.Time) (names []string) {
 // A skip is the pause that "orrery job skip" writes to cover certain due times. If tonight's run at 02:00 is skipped
 // and an edit moves the job to 03:00, the pause must move too. The leader puts the result into the command that moves
 // the due times, so that no due time can fire between the two changes.
-func (c *Catalog) MovedSkip(def *Definition, edited *orrery.Job, now time.Time) *orrerypb.MovedSkip {
-	after := func() *orrery.Schedule {
+func (c *Catalog) MovedSkip(def *Definition, edited *job.Job, now time.Time) *orrerypb.MovedSkip {
+	after := func() *schedule.Schedule {
 		spec := edited.ScheduleSpec(c.config(c.calendars), wire.Time(def.Record.CreatedNs))
-		parsed, _ := orrery.ParseSchedule(spec) // a job that cannot be read has no due time to skip
+		parsed, _ := schedule.Parse(spec) // a job that cannot be read has no due time to skip
 		return parsed
 	}
 	return MoveSkipTo(c, def, after, now)
@@ -102,7 +103,7 @@ func (c *Catalog) MovedSkip(def *Definition, edited *orrery.Job, now time.Time) 
 
 // MoveSkipTo is like [Catalog.MovedSkip], but gets the job's new schedule from the function to, which is only called if
 // the job has a pending skip. If to returns nil, the skip does not move.
-func MoveSkipTo(c *Catalog, def *Definition, to func() *orrery.Schedule, now time.Time) *orrerypb.MovedSkip {
+func MoveSkipTo(c *Catalog, def *Definition, to func() *schedule.Schedule, now time.Time) *orrerypb.MovedSkip {
 	skip := pause.PendingSkip(OrEmpty(c).jobs, def.Job.Name, def.Job.Scope(), now)
 	if skip == nil {
 		return nil
@@ -126,7 +127,7 @@ func MoveSkipTo(c *Catalog, def *Definition, to func() *orrery.Schedule, now tim
 
 // DateSkippedByHand returns the date of a job's due time, if "orrery job skip" has skipped it. Otherwise it returns 0.
 // The cluster's time zone may have changed since.
-func DateSkippedByHand(c *Catalog, def *Definition, due time.Time) orrery.Date {
+func DateSkippedByHand(c *Catalog, def *Definition, due time.Time) schedule.Date {
 	skip := pause.SkipCovering(OrEmpty(c).jobs, def.Job.Name, def.Job.Scope(), due)
 	if skip == nil {
 		return 0
@@ -139,7 +140,7 @@ func DateSkippedByHand(c *Catalog, def *Definition, due time.Time) orrery.Date {
 
 // scheduleMeantBy returns a job's schedule with the calendars and the time zone from when its skip was written. It
 // returns nil if that cannot be parsed.
-func (c *Catalog) scheduleMeantBy(skip *orrery.Pause, def *Definition) *orrery.Schedule {
+func (c *Catalog) scheduleMeantBy(skip *pause.Pause, def *Definition) *schedule.Schedule {
 	written := Current(c, RefOf(wire.KindPause, skip.Name)).UpdatedNs
 	config := c.config(c.calendarsBefore(def, written+1))
 	config.Zone = skip.Timezone
@@ -148,8 +149,8 @@ func (c *Catalog) scheduleMeantBy(skip *orrery.Pause, def *Definition) *orrery.S
 
 // parsePauses rebuilds all fields of c that describe pauses. known has the parsed pauses that are still valid, by ref,
 // and may be nil. Pauses refer to calendars, so c.calendars must be current.
-func (c *Catalog) parsePauses(known map[string]*orrery.PausePlan) {
-	c.plans = map[string]*orrery.PausePlan{}
+func (c *Catalog) parsePauses(known map[string]*pause.Plan) {
+	c.plans = map[string]*pause.Plan{}
 	c.pausesUsing = map[string][]string{}
 	c.jobs = nil
 	c.members = nil
@@ -163,7 +164,7 @@ func (c *Catalog) parsePauses(known map[string]*orrery.PausePlan) {
 		plan := known[ref]
 		if plan == nil {
 			var err error
-			plan, err = orrery.ParsePause(wire.ToPause(named), c.config(c.calendars))
+			plan, err = pause.Parse(wire.ToPause(named), c.config(c.calendars))
 			if err != nil {
 				c.unreadable[named.Name] = err.Error()
 				continue

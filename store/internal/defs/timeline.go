@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -24,7 +23,7 @@ import (
 //
 // If head differs from the next due time in j, the caller must move the job to head (see [Catalog.Move]) before it
 // decides any due time.
-func (c *Catalog) Timeline(def *Definition, j *orrerypb.JobState) (s *orrery.Schedule, head time.Time) {
+func (c *Catalog) Timeline(def *Definition, j *orrerypb.JobState) (s *schedule.Schedule, head time.Time) {
 	head = wire.Time(facts.NextDue(j))
 	if finishing := FinishingMonth(c, def, j); finishing != def {
 		def = finishing
@@ -91,8 +90,8 @@ func (c *Catalog) edits(def *Definition, revision uint64) (all []int64, unseen i
 // calendarsBefore returns a job's calendars as they were just before the instant at. If that version of a calendar is
 // no longer kept, the oldest kept version stands in. A calendar that did not exist yet has closed no day. If the job
 // runs only on the days of that calendar, its first version stands in.
-func (c *Catalog) calendarsBefore(def *Definition, at int64) *orrery.Calendars {
-	var sets []*orrery.Calendars
+func (c *Catalog) calendarsBefore(def *Definition, at int64) *schedule.Calendars {
+	var sets []*schedule.Calendars
 	for _, name := range def.calendars {
 		versions := c.versions[RefOf(wire.KindCalendar, name)]
 		for len(versions) > 1 && versions[len(versions)-1].UpdatedNs >= at {
@@ -105,7 +104,7 @@ func (c *Catalog) calendarsBefore(def *Definition, at int64) *orrery.Calendars {
 			sets = append(sets, v.calendar)
 		}
 	}
-	return orrery.MergeCalendars(sets...)
+	return schedule.MergeCalendars(sets...)
 }
 
 // FinishingMonth keeps a monthly job from running twice in the month of an upgrade from release 1.0.0 to 1.1.0.
@@ -125,7 +124,7 @@ func FinishingMonth(c *Catalog, def *Definition, j *orrerypb.JobState) *Definiti
 		if due.IsZero() || schedule.IsDueTime(def.Schedule, due) {
 			continue
 		}
-		until := schedule.MonthAfter(orrery.DateOf(due, def.Schedule.Zone()), 1)
+		until := schedule.MonthAfter(schedule.DateOf(due, def.Schedule.Zone()), 1)
 		record := proto.CloneOf(def.Record)
 		record.Job.FormerRules = uint32(schedule.Rules6)
 		record.Job.FormerUntil = int32(until)

@@ -16,8 +16,4 @@
 // leader does the first, and package starts the second.
 //
 // Begin with [TryFire], and then read [Undecide].
-//
-// The package assigns these fields of ExecutionRecord, in stored records or in copies:
-//
-//	Early Overtaken
 package dues

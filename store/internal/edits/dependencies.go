@@ -4,7 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -64,7 +65,7 @@ func checkListDependencies(tx *txn.Tx, command *orrerypb.WriteJobs) *orrerypb.An
 			return ok
 		})
 		if len(dependents) > 0 {
-			return apply.Refuse(orrery.Conflict, "job %q has dependents: %s", d.Name, strings.Join(dependents, ", "))
+			return apply.Refuse(check.Conflict, "job %q has dependents: %s", d.Name, strings.Join(dependents, ", "))
 		}
 	}
 	return checkRoots(tx, names, after)
@@ -81,12 +82,12 @@ func (w afterWrite) needs(name string) []string { return facts.NamesOfNeeds(w(na
 func checkParents(job *orrerypb.Job, after afterWrite) *orrerypb.Answer {
 	for _, need := range job.GetNeeds() {
 		if after(need.Job) == nil {
-			return apply.Refuse(orrery.NotFound, "specified parent job not found: %q", need.Job)
+			return apply.Refuse(check.NotFound, "specified parent job not found: %q", need.Job)
 		}
 	}
 	for _, need := range job.GetWaitFor() {
 		if after(need.Job) == nil {
-			return apply.Refuse(orrery.NotFound, "wait_for: no job %q; write it first, or in the same list", need.Job)
+			return apply.Refuse(check.NotFound, "wait_for: no job %q; write it first, or in the same list", need.Job)
 		}
 	}
 	return nil
@@ -94,15 +95,15 @@ func checkParents(job *orrerypb.Job, after afterWrite) *orrerypb.Answer {
 
 // checkCycle refuses a write after which the named job would depend on itself, through any path of needs and wait_for.
 func checkCycle(tx *txn.Tx, name string, after afterWrite) *orrerypb.Answer {
-	if cycle := orrery.FindCycle(name, after.needs); cycle != nil {
-		return apply.Refuse(orrery.Invalid, "the needs of %q lead back to it: %s",
+	if cycle := job.FindCycle(name, after.needs); cycle != nil {
+		return apply.Refuse(check.Invalid, "the needs of %q lead back to it: %s",
 			name, joinShownNames(tx, cycle, " needs "))
 	}
 	both := func(name string) []string {
 		return append(after.needs(name), facts.NamesOfNeeds(after(name).GetWaitFor())...)
 	}
-	if cycle := orrery.FindCycle(name, both); cycle != nil {
-		return apply.Refuse(orrery.Invalid, "job %q would wait for itself: %s",
+	if cycle := job.FindCycle(name, both); cycle != nil {
+		return apply.Refuse(check.Invalid, "job %q would wait for itself: %s",
 			name, joinShownNames(tx, cycle, " after "))
 	}
 	return nil
@@ -118,8 +119,8 @@ func checkRoots(tx *txn.Tx, names []string, after afterWrite) *orrerypb.Answer {
 			continue
 		}
 		seen[name] = true
-		if parents := after.needs(name); len(parents) > 1 && !orrery.HaveCommonRoot(parents, after.needs) {
-			return apply.Refuse(orrery.Invalid, "the needs of %q have no common job from which they all run: %s",
+		if parents := after.needs(name); len(parents) > 1 && !job.HaveCommonRoot(parents, after.needs) {
+			return apply.Refuse(check.Invalid, "the needs of %q have no common job from which they all run: %s",
 				tx.ShownName(name), joinShownNames(tx, parents, ", "))
 		}
 		for _, uid := range load.ChildIDs(tx.KV, name) {

@@ -6,8 +6,12 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
@@ -27,7 +31,7 @@ import (
 var detachCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Detach]{
 	Since: feature.Detach,
 	Permit: func(tx *txn.Tx, command *orrerypb.Detach) error {
-		return tx.CheckRoleOnJob(orrery.RoleWrite, command.Job)
+		return tx.CheckRoleOnJob(access.RoleWrite, command.Job)
 	},
 	Apply:   detach,
 	NoAudit: apply.WritesOwnRows,
@@ -49,7 +53,7 @@ func detach(tx *txn.Tx, command *orrerypb.Detach) *orrerypb.Answer {
 		return scope == j.Scope || (command.Scope != "" && scope != command.Scope)
 	})
 	if len(uids) == 0 {
-		return apply.Refuse(orrery.Conflict, "no job of %s depends on job %q",
+		return apply.Refuse(check.Conflict, "no job of %s depends on job %q",
 			pick.If(command.Scope == "" || command.Scope == j.Scope, "another scope", "scope "+command.Scope), j.Name)
 	}
 	tx.AuditLog().Add(&orrerypb.AuditRecord{
@@ -90,19 +94,19 @@ func describeScopes(tx *txn.Tx, uids []uint64) string {
 // not required if it is just one of several needs under "join: any".
 func dropParent(tx *txn.Tx, j *txn.Job, parent string) {
 	was := j.Def.Record.Job
-	optional := j.Def.Job.Join == orrery.JoinAny && len(was.Needs) > 1 &&
+	optional := j.Def.Job.Join == job.JoinAny && len(was.Needs) > 1 &&
 		!slices.Contains(facts.NamesOfNeeds(was.WaitFor), parent)
 	if !optional {
 		for _, id := range records.AllIDs(tx.KV, records.Queued.Of(j.Uid, index.LaneAwaiting)) {
 			if x := tx.Execution(id); x != nil && !x.Closed() {
-				life.Skip(tx, x, orrery.ReasonDisabled, 0)
+				life.Skip(tx, x, execution.ReasonDisabled, 0)
 			}
 		}
 		// The command has no decision by the leader, so a due time that has already passed is skipped here.
 		if head := wire.Time(facts.NextDue(j.JobState)); !head.IsZero() && wire.Nanos(head) <= tx.At {
-			starts.Settle(tx, j, wire.FromDecision(orrery.Decision{
+			starts.Settle(tx, j, wire.FromDecision(schedule.Decision{
 				Due:     head,
-				Skipped: orrery.Span{From: head, To: head, Reason: orrery.ReasonDisabled},
+				Skipped: schedule.Span{From: head, To: head, Reason: execution.ReasonDisabled},
 			}))
 		}
 	}

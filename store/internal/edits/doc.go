@@ -28,8 +28,4 @@
 //
 // Package catalog stores named definitions and the indices between definitions. Package life decides what an edit means
 // for open executions. A definition's syntax is validated before the command is proposed.
-//
-// The package assigns these fields of ExecutionRecord, in stored records or in copies:
-//
-//	JobName
 package edits

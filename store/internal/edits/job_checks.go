@@ -5,8 +5,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
@@ -43,11 +45,11 @@ func checkScope(tx *txn.Tx, put *orrerypb.PutJob) *orrerypb.Answer {
 // confinementError returns an error if a job, or one of the secrets that it refers to, is not allowed in the job's
 // scope. definition is that scope, or nil if the scope is not defined. A secret that is not set yet passes here, and is
 // checked when an attempt receives it.
-func confinementError(tx *txn.Tx, job *orrerypb.Job, secretNames []string, definition *orrery.Scope) error {
+func confinementError(tx *txn.Tx, job *orrerypb.Job, secretNames []string, definition *access.Scope) error {
 	for _, name := range secretNames {
 		secret := secrets.Load(tx.KV, name)
-		if secret != nil && !orrery.MayUseSecret(facts.ScopeOfJob(job), definition, name, secret.Scope) {
-			return orrery.Invalidf(
+		if secret != nil && !access.MayUseSecret(facts.ScopeOfJob(job), definition, name, secret.Scope) {
+			return check.Invalidf(
 				"secret %q is not for this job: expected a secret of the job's scope, or one without a scope that the scope lists in secrets",
 				name)
 		}
@@ -92,7 +94,7 @@ func checkUses(tx *txn.Tx, j *txn.Job, next *orrerypb.Job) *orrerypb.Answer {
 		n := next.Uses[name]
 		capacity, ok := tx.State.Catalog.Capacity(name)
 		if ok && n > capacity && (j == nil || n > j.Def.Job.Uses[name]) {
-			return apply.Refuse(orrery.Invalid,
+			return apply.Refuse(check.Invalid,
 				"uses.%s: %d: the resource has a capacity of %d; use less, or raise that first", name, n, capacity)
 		}
 	}
@@ -114,7 +116,7 @@ func checkWatches(tx *txn.Tx, puts ...*orrerypb.PutJob) *orrerypb.Answer {
 		count(tx.StoredJob(put.Job.GetName()), -1)
 	}
 	if n > limits.MaxWatches {
-		return apply.Refuse(orrery.Conflict,
+		return apply.Refuse(check.Conflict,
 			"triggers: the cluster would watch %d folders and topics, and at most %d are accepted",
 			n, limits.MaxWatches)
 	}
@@ -147,13 +149,13 @@ func checkUUIDs(tx *txn.Tx, puts []*orrerypb.PutJob, deletes []*orrerypb.DeleteJ
 		changes[d.Name] = true
 	}
 	for _, put := range puts {
-		uuid := orrery.Job{Executor: put.Job.GetExecutor(), ExecutorConfig: put.Job.GetExecutorConfig()}.UUIDHash()
+		uuid := job.Job{Executor: put.Job.GetExecutor(), ExecutorConfig: put.Job.GetExecutorConfig()}.UUIDHash()
 		if uuid == "" || !tx.State.Has(feature.Ungated) {
 			continue
 		}
 		uid, has := records.FirstID(tx.KV, records.UUIDs.Of(uuid))
 		if taken[uuid] || (has && !changes[tx.Job(uid).Name]) {
-			return apply.Refuse(orrery.Conflict, "job %q: another job has the same uuid: expected a new one, or none",
+			return apply.Refuse(check.Conflict, "job %q: another job has the same uuid: expected a new one, or none",
 				put.Job.GetName())
 		}
 		taken[uuid] = true
@@ -190,10 +192,10 @@ func checkJobQuotas(tx *txn.Tx, puts []*orrerypb.PutJob, deletes []*orrerypb.Del
 		bookings[scope] += waiting
 	}
 	for _, scope := range slices.Sorted(maps.Keys(jobs)) {
-		if refused := tx.CheckQuota(scope, orrery.QuotaJobs, jobs[scope]); refused != nil {
+		if refused := tx.CheckQuota(scope, access.QuotaJobs, jobs[scope]); refused != nil {
 			return refused
 		}
-		if refused := tx.CheckQuota(scope, orrery.QuotaBookings, bookings[scope]); refused != nil {
+		if refused := tx.CheckQuota(scope, access.QuotaBookings, bookings[scope]); refused != nil {
 			return refused
 		}
 	}

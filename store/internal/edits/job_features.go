@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -44,7 +44,7 @@ func featureOfPassedOn(put *orrerypb.PutJob) feature.Feature {
 		return feature.OutputMail
 	}
 	for _, need := range slices.Concat(j.GetNeeds(), j.GetWaitFor()) {
-		if need.GetOn() == uint32(orrery.NeedFailureOrLoss) {
+		if need.GetOn() == uint32(job.NeedFailureOrLoss) {
 			return feature.FailureOrLoss
 		}
 	}
@@ -83,19 +83,19 @@ func FeatureOfTexts(j *orrerypb.Job) feature.Feature {
 		return 0
 	}
 	switch schedule := strings.ToUpper(j.Schedule); {
-	case jobs.NamesLink(wire.ToWebhook(j.GetNotify().GetBefore())),
-		jobs.NamesLink(wire.ToWebhook(j.GetNotify().GetAfter())):
+	case job.NamesLink(wire.ToWebhook(j.GetNotify().GetBefore())),
+		job.NamesLink(wire.ToWebhook(j.GetNotify().GetAfter())):
 		return feature.Approvals
-	case orrery.Job{Executor: j.Executor, ExecutorConfig: j.ExecutorConfig, Legacy: j.Legacy}.HasArguments():
+	case job.Job{Executor: j.Executor, ExecutorConfig: j.ExecutorConfig, Legacy: j.Legacy}.HasArguments():
 		return feature.Arguments
 	case wire.ToWebhook(j.GetNotify().GetBefore()).NamesOrigin(),
 		wire.ToWebhook(j.GetNotify().GetAfter()).NamesOrigin():
 		return feature.NoticeOrigin
-	case j.Executor == orrery.ExecutorElsewhere:
+	case j.Executor == option.ExecutorElsewhere:
 		return feature.Pings
 	case strings.Contains(schedule, "W#"), strings.Contains(schedule, "LW-"):
 		return feature.Dates
-	case orrery.Job{ExecutorConfig: j.ExecutorConfig}.TakesParams():
+	case job.Job{ExecutorConfig: j.ExecutorConfig}.TakesParams():
 		return feature.Values
 	}
 	return 0

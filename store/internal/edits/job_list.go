@@ -3,7 +3,9 @@ package edits
 import (
 	"cmp"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -46,7 +48,7 @@ func writeJobs(tx *txn.Tx, command *orrerypb.WriteJobs) *orrerypb.Answer {
 		}
 		answer.Changed = true
 		starts.Settle(tx, j, d.Settle)
-		life.RemoveJob(tx, j, orrery.ReasonDeleted)
+		life.RemoveJob(tx, j, execution.ReasonDeleted)
 		tx.Audit(auditDelete(tx, d, txn.ChangedJob(j)))
 		deleted = append(deleted, j)
 	}
@@ -69,7 +71,7 @@ func permitList(tx *txn.Tx, command *orrerypb.WriteJobs) (err error) {
 		err = cmp.Or(err, permitPut(tx, put))
 	}
 	for _, d := range command.Deletes {
-		err = cmp.Or(err, tx.CheckRoleOnJob(orrery.RoleWrite, d.Name))
+		err = cmp.Or(err, tx.CheckRoleOnJob(access.RoleWrite, d.Name))
 	}
 	return err
 }
@@ -81,12 +83,12 @@ func checkList(tx *txn.Tx, command *orrerypb.WriteJobs) *orrerypb.Answer {
 		return refusedByPause()
 	}
 	if name, twice := duplicateIn(command); twice {
-		return apply.Refuse(orrery.Invalid, "job %q is listed twice", name)
+		return apply.Refuse(check.Invalid, "job %q is listed twice", name)
 	}
 	for _, put := range command.Puts {
 		j := tx.JobNamed(put.Job.GetName())
 		if j != nil && put.CheckVersion == wire.NoJob {
-			return apply.Refuse(orrery.Conflict, "job %q was created concurrently", j.Name)
+			return apply.Refuse(check.Conflict, "job %q was created concurrently", j.Name)
 		}
 		if refused := tx.CheckJobVersion(put.Job.GetName(), j, put.CheckVersion, put.Base); refused != nil {
 			return refused

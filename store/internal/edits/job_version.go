@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
@@ -130,7 +130,7 @@ func predatesRestore(tx *txn.Tx, j *txn.Job) bool {
 // staysOver reports whether an ephemeral job that has already succeeded remains finished ("over") after an edit. The
 // job becomes due again if the edit changes its work or its schedule, or makes the job permanent.
 func staysOver(former, next *defs.Definition) bool {
-	var settings orrery.ClusterConfig // the defaults, so that the result does not depend on the cluster's settings
+	var settings job.ClusterConfig // the defaults, so that the result does not depend on the cluster's settings
 	return next.Job.Ephemeral && next.Job.SameWork(former.Job) &&
 		next.Job.WithDefaults(settings).SameSchedule(former.Job.WithDefaults(settings))
 }

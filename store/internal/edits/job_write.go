@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
@@ -63,14 +65,14 @@ func putJob(tx *txn.Tx, command *orrerypb.PutJob) *orrerypb.Answer {
 func permitPut(tx *txn.Tx, put *orrerypb.PutJob) (err error) {
 	job := put.GetJob()
 	if j := tx.JobNamed(job.GetName()); j != nil {
-		err = tx.CheckRole(orrery.RoleWrite, j.Scope, apply.NameTaken("job", j.Name))
+		err = tx.CheckRole(access.RoleWrite, j.Scope, apply.NameTaken("job", j.Name))
 	}
 	for _, need := range addedNeeds(tx, job) {
-		if parent := tx.JobNamed(need.Job); parent != nil && !tx.Rights.May(orrery.RoleRead, parent.Scope) {
-			err = cmp.Or(err, error(orrery.Errorf(orrery.NotFound, "specified parent job not found: %q", need.Job)))
+		if parent := tx.JobNamed(need.Job); parent != nil && !tx.Rights.May(access.RoleRead, parent.Scope) {
+			err = cmp.Or(err, error(check.Errorf(check.NotFound, "specified parent job not found: %q", need.Job)))
 		}
 	}
-	return cmp.Or(err, tx.CheckRole(orrery.RoleWrite, facts.ScopeOfJob(job), nil))
+	return cmp.Or(err, tx.CheckRole(access.RoleWrite, facts.ScopeOfJob(job), nil))
 }
 
 // addedNeeds returns the entries of a definition's needs and wait_for that the stored version of the job lacks. All
@@ -162,20 +164,20 @@ func importTally(tx *txn.Tx, j *txn.Job, t *orrerypb.Tally) {
 
 // latestOutcome infers from imported counts how a job's last execution ended. It returns OutcomeNone if the counts and
 // their times do not tell.
-func latestOutcome(t *orrerypb.Tally) orrery.Outcome {
+func latestOutcome(t *orrerypb.Tally) execution.Outcome {
 	switch {
 	case t.LastSuccessNs > t.LastErrorNs, t.Errors == 0 && t.Successes > 0:
-		return orrery.OutcomeSucceeded
+		return execution.OutcomeSucceeded
 	case t.LastErrorNs > t.LastSuccessNs, t.Successes == 0 && t.Errors > 0:
-		return orrery.OutcomeFailed
+		return execution.OutcomeFailed
 	}
-	return orrery.OutcomeNone
+	return execution.OutcomeNone
 }
 
 var setEnabledCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.SetEnabled]{
 	Since: feature.Basics,
 	Permit: func(tx *txn.Tx, command *orrerypb.SetEnabled) error {
-		return tx.CheckRoleOnJob(orrery.RoleWrite, command.Name)
+		return tx.CheckRoleOnJob(access.RoleWrite, command.Name)
 	},
 	Apply: setEnabled,
 	Audit: func(_ *txn.Tx, command *orrerypb.SetEnabled, answer *orrerypb.Answer) *orrerypb.AuditRecord {
@@ -192,7 +194,7 @@ var setEnabledCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.SetEnable
 func setEnabled(tx *txn.Tx, command *orrerypb.SetEnabled) *orrerypb.Answer {
 	j := tx.JobNamed(command.Name)
 	if j == nil {
-		return apply.Refuse(orrery.NotFound, "no job %q", command.Name)
+		return apply.Refuse(check.NotFound, "no job %q", command.Name)
 	}
 	if refused := tx.CheckJobVersion(command.Name, j, command.CheckVersion, command.Base); refused != nil {
 		return refused
@@ -219,7 +221,7 @@ func setEnabled(tx *txn.Tx, command *orrerypb.SetEnabled) *orrerypb.Answer {
 var deleteJobCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.DeleteJob]{
 	Since: feature.Basics,
 	Permit: func(tx *txn.Tx, command *orrerypb.DeleteJob) error {
-		return tx.CheckRoleOnJob(orrery.RoleWrite, command.Name)
+		return tx.CheckRoleOnJob(access.RoleWrite, command.Name)
 	},
 	Apply: deleteJob,
 	Audit: auditDelete,
@@ -230,20 +232,20 @@ var deleteJobCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.DeleteJob]
 func deleteJob(tx *txn.Tx, command *orrerypb.DeleteJob) *orrerypb.Answer {
 	j := tx.JobNamed(command.Name)
 	if j == nil {
-		return apply.Refuse(orrery.NotFound, "no job %q", command.Name)
+		return apply.Refuse(check.NotFound, "no job %q", command.Name)
 	}
 	if refused := tx.CheckJobVersion(command.Name, j, command.CheckVersion, command.Base); refused != nil {
 		return refused
 	}
 	if dependents := load.LinkedIDs(tx.KV, j.Name, load.EdgeAny); len(dependents) > 0 {
-		return apply.Refuse(orrery.Conflict, "job %q has dependents: %s",
+		return apply.Refuse(check.Conflict, "job %q has dependents: %s",
 			j.Name, strings.Join(tx.ShownNames(dependents), ", "))
 	}
 	if refused := starts.CheckSettle(tx, j, command.Settle, 0, 0); refused != nil {
 		return refused
 	}
 	starts.Settle(tx, j, command.Settle)
-	life.RemoveJob(tx, j, orrery.ReasonDeleted)
+	life.RemoveJob(tx, j, execution.ReasonDeleted)
 	return txn.ChangedJob(j)
 }
 

@@ -6,14 +6,17 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 	"github.com/orrery-scheduler/orrery/internal/receiver"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/limits"
@@ -36,7 +39,7 @@ var writeNamedCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.WriteName
 			return feature.Incidents
 		case slices.ContainsFunc(named.GetTeam().GetNotify(), receiver.IsWebhook):
 			return feature.Receivers
-		case access.AdmitsPrograms(named.GetTeam()):
+		case auth.AdmitsPrograms(named.GetTeam()):
 			return feature.Pipelines
 		case len(named.GetTeam().GetQuotas()) > 0, named.GetKind() == wire.KindResource && named.GetScope() != "":
 			return feature.Quotas
@@ -76,21 +79,21 @@ func writeNamed(tx *txn.Tx, command *orrerypb.WriteNamed) *orrerypb.Answer {
 	former := defs.Current(tx.State.Catalog, defs.RefOf(kind, name))
 	switch want := command.CheckVersion; {
 	case former == nil && (command.Delete || command.Resume):
-		return apply.Refuse(orrery.NotFound, "no %s %q", kind, name)
+		return apply.Refuse(check.NotFound, "no %s %q", kind, name)
 	case former == nil && want != 0 && want != wire.NoJob:
-		return apply.Refuse(orrery.Conflict, "%s %q does not exist, but the write expects it to", kind, name)
+		return apply.Refuse(check.Conflict, "%s %q does not exist, but the write expects it to", kind, name)
 	case former != nil && want == wire.NoJob:
-		return apply.Refuse(orrery.Conflict, "%s %q already exists", kind, name)
+		return apply.Refuse(check.Conflict, "%s %q already exists", kind, name)
 	case former != nil && want != 0 && want != wire.AnyJob && want != former.Version:
-		return apply.Refuse(orrery.Conflict, "%s %q is at version %d; the write asked for version %d",
+		return apply.Refuse(check.Conflict, "%s %q is at version %d; the write asked for version %d",
 			kind, name, former.Version, want)
 	case command.Delete:
-		return catalog.DeleteNamed(tx, former, orrery.ReasonNone)
+		return catalog.DeleteNamed(tx, former, execution.ReasonNone)
 	case command.Resume:
 		resumed := catalog.WithResumption(former.Named, tx.At, command.Named.Pause.GetMissed())
 		return catalog.PutVersion(tx, resumed, former, nil, former.Rules)
 	case former == nil && len(defs.Refs(tx.State.Catalog, kind)) >= limits.MaxNamed[kind]:
-		return apply.Refuse(orrery.Conflict, "%s %q: the cluster has %d, which is the most it keeps; remove one first",
+		return apply.Refuse(check.Conflict, "%s %q: the cluster has %d, which is the most it keeps; remove one first",
 			kind, name, limits.MaxNamed[kind])
 	}
 	refused := cmp.Or(
@@ -126,17 +129,17 @@ func permitNamed(tx *txn.Tx, command *orrerypb.WriteNamed) (err error) {
 	former := defs.Current(tx.State.Catalog, defs.RefOf(named.GetKind(), named.GetName())).GetNamed()
 	switch {
 	case named.GetKind() == wire.KindScope:
-		return access.PermitScope(&tx.Context, command, former)
+		return auth.PermitScope(&tx.Context, command, former)
 	case former == nil:
 	case txn.SeesNamed(tx.Rights, former):
-		err = tx.CheckRole(orrery.RoleWrite, wire.ScopeOf(former), nil)
+		err = tx.CheckRole(access.RoleWrite, wire.ScopeOf(former), nil)
 	case writes:
 		return apply.NameTaken(named.Kind, named.Name)
 	default:
-		return orrery.Errorf(orrery.NotFound, "no %s %q", named.Kind, named.Name)
+		return check.Errorf(check.NotFound, "no %s %q", named.Kind, named.Name)
 	}
 	if writes {
-		return cmp.Or(err, tx.CheckRole(orrery.RoleWrite, wire.ScopeOf(named), nil))
+		return cmp.Or(err, tx.CheckRole(access.RoleWrite, wire.ScopeOf(named), nil))
 	}
 	return err
 }
@@ -147,10 +150,10 @@ func checkCalendars(tx *txn.Tx, days *orrerypb.Days, scope string) *orrerypb.Ans
 	for _, name := range defs.CalendarsOf(days) {
 		switch calendar := defs.Current(tx.State.Catalog, defs.RefOf(wire.KindCalendar, name)).GetNamed(); {
 		case !txn.SeesNamed(tx.Rights, calendar):
-			return apply.Refuse(orrery.Invalid,
+			return apply.Refuse(check.Invalid,
 				"days: no calendar %q: expected dates, or the name of a calendar that was written before", name)
 		case calendar.Scope != "" && calendar.Scope != scope:
-			return apply.Refuse(orrery.Invalid,
+			return apply.Refuse(check.Invalid,
 				"days: calendar %q is only for scope %s; without a scope it would be for everyone",
 				name, calendar.Scope)
 		}
@@ -164,8 +167,8 @@ func checkUsers(tx *txn.Tx, named, former *orrerypb.Named) *orrerypb.Answer {
 	entersScope := named.Scope != "" && named.Scope != former.GetScope()
 	switch {
 	case named.Kind == wire.KindScope &&
-		named.Name != orrery.AllScopes &&
-		(former == nil || !access.SameConfinement(former.Team, named.Team)):
+		named.Name != access.AllScopes &&
+		(former == nil || !auth.SameConfinement(former.Team, named.Team)):
 		return checkJobsFitScope(tx, named)
 	case named.Kind == wire.KindResource && entersScope:
 		return checkResourceUsers(tx, named)
@@ -184,12 +187,12 @@ func checkJobsFitScope(tx *txn.Tx, named *orrerypb.Named) *orrerypb.Answer {
 		record := load.Definition(tx.KV, uid, load.Job(tx.KV, uid).Version)
 		err := confinementError(tx, record.Job, record.Secrets, &definition)
 		if first == nil && err != nil {
-			first = orrery.Invalidf("job %s: %v", record.Job.Name, err)
+			first = check.Invalidf("job %s: %v", record.Job.Name, err)
 		}
 		return err == nil
 	})
 	if first != nil {
-		return apply.Refuse(orrery.Conflict, "scope %q does not fit these jobs: %s; change them first (%v)",
+		return apply.Refuse(check.Conflict, "scope %q does not fit these jobs: %s; change them first (%v)",
 			named.Name, apply.JoinNames(tx.ShownNames(broken)), first)
 	}
 	return nil
@@ -204,7 +207,7 @@ func checkCalendarUsers(tx *txn.Tx, named *orrerypb.Named) *orrerypb.Answer {
 		}
 	}
 	if len(others) > 0 {
-		return apply.Refuse(orrery.Conflict,
+		return apply.Refuse(check.Conflict,
 			"calendar %q is used outside scope %s, by %s; remove it from their days first",
 			named.Name, named.Scope, apply.JoinNames(others))
 	}
@@ -216,7 +219,7 @@ func checkCalendarUsers(tx *txn.Tx, named *orrerypb.Named) *orrerypb.Answer {
 func checkResourceUsers(tx *txn.Tx, named *orrerypb.Named) *orrerypb.Answer {
 	others := usersOutsideScope(tx, named)
 	if len(others) > 0 {
-		return apply.Refuse(orrery.Conflict,
+		return apply.Refuse(check.Conflict,
 			"resource %q is used outside scope %s, by %s; choose another name, or remove it from their uses first",
 			named.Name, named.Scope, apply.JoinNames(slices.Compact(tx.ShownNames(others))))
 	}
@@ -241,7 +244,7 @@ func reloadCatalog(tx *txn.Tx) {
 
 // MigrateRules runs when the state gains [feature.Rules]. It records former, the state's version before the raise, as
 // the rules of each stored calendar and pause, so that the definitions keep their meaning. In release 1.0.0 a pause of
-// jobs held only due times and no executions, so such a pause gets an explicit [orrery.HoldsDue].
+// jobs held only due times and no executions, so such a pause gets an explicit [pause.HoldsDue].
 func MigrateRules(tx *txn.Tx, former uint32) {
 	tx.Meta.SkippedSeven = !feature.Has(former, feature.Legacy)
 	migrated := false
@@ -254,7 +257,7 @@ func MigrateRules(tx *txn.Tx, former uint32) {
 			record.Rules = former
 			p := record.Named.Pause
 			if !feature.Has(former, feature.Holds) && p != nil && len(p.Members) == 0 && p.Holds == 0 {
-				p.Holds = uint32(orrery.HoldsDue)
+				p.Holds = uint32(pause.HoldsDue)
 			}
 			tx.KV.Put(records.Named.Key(ref, v.Version), records.Encode(record))
 			migrated = true

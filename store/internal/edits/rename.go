@@ -6,9 +6,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
@@ -40,7 +41,7 @@ const FormerNamesKept = 8
 var renameJobCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.RenameJob]{
 	Since: feature.Rename,
 	Permit: func(tx *txn.Tx, command *orrerypb.RenameJob) error {
-		return tx.CheckRoleOnJob(orrery.RoleWrite, command.Job)
+		return tx.CheckRoleOnJob(access.RoleWrite, command.Job)
 	},
 	Apply:   renameJob,
 	NoAudit: apply.WritesOwnRows,
@@ -121,41 +122,41 @@ func checkRename(tx *txn.Tx, j *txn.Job, command *orrerypb.RenameJob) *orrerypb.
 	}
 	switch other := tx.JobNamed(command.To); {
 	case other == j:
-		return apply.Refuse(orrery.Invalid, "job %q has that name already", j.Name)
-	case other != nil && !tx.Rights.May(orrery.RoleRead, other.Scope):
+		return apply.Refuse(check.Invalid, "job %q has that name already", j.Name)
+	case other != nil && !tx.Rights.May(access.RoleRead, other.Scope):
 		return apply.Refusal(apply.NameTaken("job", command.To))
 	case other != nil:
-		return apply.Refuse(orrery.Conflict, "job %q exists: choose another name, or delete that job first", command.To)
+		return apply.Refuse(check.Conflict, "job %q exists: choose another name, or delete that job first", command.To)
 	}
 	dependents := load.LinkedIDs(tx.KV, j.Name, load.EdgeAny)
 	foreign := slices.DeleteFunc(slices.Clone(dependents), func(uid uint64) bool {
 		return mayWrite(tx, tx.Job(uid).Scope)
 	})
 	if len(foreign) > 0 {
-		return apply.Refuse(orrery.Forbidden,
+		return apply.Refuse(check.Forbidden,
 			"job %q has dependents that you may not change: %s; ask somebody with the role write there too, or detach them first",
 			j.Name, apply.JoinNames(slices.Compact(tx.ShownNames(foreign))))
 	}
 	for _, uid := range dependents {
 		child := tx.Job(uid)
-		if _, ambiguous := orrery.RenameInPaths(child.Def.Job, j.Name, command.To); ambiguous != "" {
-			return apply.Refuse(orrery.Conflict,
+		if _, ambiguous := job.RenameInPaths(child.Def.Job, j.Name, command.To); ambiguous != "" {
+			return apply.Refuse(check.Conflict,
 				"job %q: params.%s.from would mean another result; choose another name, or change that first",
 				child.Name, ambiguous)
 		}
 		first, _, _ := strings.Cut(command.To, ".")
 		_, isParam := child.Def.Job.Params[first]
-		shadows := jobs.ShadowsEach(child.Def.Job, j.Name, command.To) ||
+		shadows := job.ShadowsEach(child.Def.Job, j.Name, command.To) ||
 			(isParam && owed.FollowsItemsOf(tx, child, j, j.Name))
 		if tx.Has(feature.CurrentValues) && shadows {
-			return apply.Refuse(orrery.Conflict,
+			return apply.Refuse(check.Conflict,
 				"job %q: each.%s would confuse %q with a parameter; choose another name, or rename that parameter first",
 				child.Name, child.Def.Job.Each.Name, command.To)
 		}
 	}
 	isForeignRun := func(id uint64) bool { return !mayWrite(tx, tx.ScopeOfExecution(id)) }
 	if slices.ContainsFunc(load.OpenIDs(tx.KV, j.Uid), isForeignRun) {
-		return apply.Refuse(orrery.Conflict, "job %q still has a run in the scope that it has left: wait for its end",
+		return apply.Refuse(check.Conflict, "job %q still has a run in the scope that it has left: wait for its end",
 			j.Name)
 	}
 	if refused := checkPausesFollow(tx, j, command.To); refused != nil || !command.MovesDue {
@@ -165,7 +166,7 @@ func checkRename(tx *txn.Tx, j *txn.Job, command *orrerypb.RenameJob) *orrerypb.
 }
 
 // mayWrite reports whether the command's author has the role write in a scope.
-func mayWrite(tx *txn.Tx, scope string) bool { return tx.Rights.May(orrery.RoleWrite, scope) }
+func mayWrite(tx *txn.Tx, scope string) bool { return tx.Rights.May(access.RoleWrite, scope) }
 
 // setName changes the name in a job's state, and adds the old name to the job's former names.
 func setName(tx *txn.Tx, j *txn.Job, to string) {
@@ -197,7 +198,7 @@ func addRenamedVersion(tx *txn.Tx, j *txn.Job, change func(*orrerypb.Job)) {
 
 // renameParent replaces a parent's name in the definition of a dependent: in needs, wait_for, member_of, and the paths
 // from which parameters and items are read. parsed is the dependent's definition in its parsed form.
-func renameParent(definition *orrerypb.Job, parsed orrery.Job, from, to string) {
+func renameParent(definition *orrerypb.Job, parsed job.Job, from, to string) {
 	for _, need := range slices.Concat(definition.Needs, definition.WaitFor) {
 		if need.Job == from {
 			need.Job = to
@@ -206,7 +207,7 @@ func renameParent(definition *orrerypb.Job, parsed orrery.Job, from, to string) 
 	if definition.MemberOf == from {
 		definition.MemberOf = to
 	}
-	paths, _ := orrery.RenameInPaths(parsed, from, to)
+	paths, _ := job.RenameInPaths(parsed, from, to)
 	for name, path := range paths {
 		if name == parsed.Each.Name {
 			definition.Each.From = path

@@ -6,8 +6,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
@@ -36,11 +38,11 @@ func checkPausesFollow(tx *txn.Tx, j *txn.Job, to string) *orrerypb.Answer {
 		switch {
 		case coversName(p, to, j.Scope):
 		case !mayWrite(tx, p.Scope):
-			return apply.Refuse(orrery.Forbidden,
+			return apply.Refuse(check.Forbidden,
 				"%s covers job %q, but would not cover %q, and you may not change it: ask its owner to add that name",
 				shown, j.Name, to)
 		case !slices.Contains(p.Jobs, j.Name):
-			return apply.Refuse(orrery.Conflict,
+			return apply.Refuse(check.Conflict,
 				"%s covers job %q by a pattern that %q does not match: add that name to its jobs first",
 				shown, j.Name, to)
 		}
@@ -100,7 +102,7 @@ func hasEndedBy(p *orrerypb.Pause, at int64) bool {
 
 // coversName reports whether a pause applies to a job with the given name and scope.
 func coversName(p *orrerypb.Pause, name, scope string) bool {
-	return orrery.Pause{Jobs: p.Jobs, Scope: p.Scope, Members: p.Members}.CoversJob(name, scope)
+	return pause.Pause{Jobs: p.Jobs, Scope: p.Scope, Members: p.Members}.CoversJob(name, scope)
 }
 
 // renameInPause adds a version of a pause that lists a job by its new name. It returns the name of the pause, which may
@@ -123,7 +125,7 @@ func renameInPause(tx *txn.Tx, current *orrerypb.NamedRecord, j *txn.Job, to str
 	named := proto.CloneOf(current.Named)
 	named.Name, named.Pause.Jobs = name, renamedIn(named.Pause.Jobs, j.Name, to)
 	if name != current.Named.Name {
-		catalog.DeleteNamed(tx, current, orrery.ReasonNone)
+		catalog.DeleteNamed(tx, current, execution.ReasonNone)
 	}
 	catalog.ReplaceVersions(tx, named, versions)
 	author := tx.Author
@@ -159,8 +161,8 @@ func renamedIn(patterns []string, from, to string) []string {
 func pauseNameAfterRename(tx *txn.Tx, named *orrerypb.Named, from, to string) string {
 	const maxName = 128
 	for _, prefix := range []string{"failing-", "skip-", "disable-"} {
-		if len(named.Pause.Jobs) == 1 && orrery.IsPauseNamed(named.Name, prefix+from) && len(prefix+to) <= maxName {
-			return orrery.FreePauseName(prefix+to, func(name string) bool {
+		if len(named.Pause.Jobs) == 1 && pause.IsNamed(named.Name, prefix+from) && len(prefix+to) <= maxName {
+			return pause.FreeName(prefix+to, func(name string) bool {
 				return defs.Current(tx.State.Catalog, defs.RefOf(wire.KindPause, name)) != nil
 			})
 		}

@@ -3,9 +3,10 @@ package edits
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
@@ -39,7 +40,7 @@ var setClusterConfigCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Set
 func setClusterConfig(tx *txn.Tx, command *orrerypb.SetClusterConfig) *orrerypb.Answer {
 	current := wire.ToConfig(tx.Meta.Config).WithDefaults()
 	if command.Replaces != nil && wire.ToConfig(command.Replaces).WithDefaults() != current {
-		return apply.Refuse(orrery.Conflict, "the settings have changed meanwhile: read them again")
+		return apply.Refuse(check.Conflict, "the settings have changed meanwhile: read them again")
 	}
 	wanted := wire.ToConfig(command.Config).WithDefaults()
 	rememberConfigured(tx, command.Configured)
@@ -49,7 +50,7 @@ func setClusterConfig(tx *txn.Tx, command *orrerypb.SetClusterConfig) *orrerypb.
 	tx.Emit(&orrerypb.Event{Kind: event.ConfigSet})
 	row := &orrerypb.AuditRecord{Action: action.SetConfig, Scope: tx.Scope}
 	if tx.Has(feature.AuditSettings) {
-		row.About = jobs.DescribeSettingChanges(current, wanted)
+		row.About = job.DescribeSettingChanges(current, wanted)
 	}
 	tx.Audit(row)
 	return apply.Changed()
@@ -103,7 +104,7 @@ var setPausedCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.SetPaused]
 		return 0
 	},
 	Permit: func(tx *txn.Tx, _ *orrerypb.SetPaused) error {
-		return tx.CheckRole(orrery.RoleWrite, "", nil)
+		return tx.CheckRole(access.RoleWrite, "", nil)
 	},
 	Apply: setPaused,
 	Audit: func(_ *txn.Tx, command *orrerypb.SetPaused, _ *orrerypb.Answer) *orrerypb.AuditRecord {
@@ -174,7 +175,7 @@ const WritesPausedText = "New job submissions are currently paused"
 // refusedByPause returns the refusal for a write of a job while writes are paused. The code Unavailable normally
 // invites a retry, so the flag WritesPaused tells callers that retrying only helps after the pause.
 func refusedByPause() *orrerypb.Answer {
-	return &orrerypb.Answer{Code: string(orrery.Unavailable), Text: WritesPausedText, WritesPaused: true}
+	return &orrerypb.Answer{Code: string(check.Unavailable), Text: WritesPausedText, WritesPaused: true}
 }
 
 // writesPaused reports whether jobs may currently not be created or edited.

@@ -6,10 +6,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/limits"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -48,7 +48,7 @@ func Trial(q txn.Query, req *orrerypb.TrialRequest, author *orrerypb.Author) []*
 		row, body := editTable.Find(command)
 		answer := tx.Authorize(row, body)
 		if req.ForWriter {
-			answer = authorizeAsWriter(tx, row, body, access.Homes(q.KV, author))
+			answer = authorizeAsWriter(tx, row, body, auth.Homes(q.KV, author))
 		}
 		if answer == nil {
 			answer = check()
@@ -83,7 +83,7 @@ func Trial(q txn.Query, req *orrerypb.TrialRequest, author *orrerypb.Author) []*
 	added := maps.Clone(req.JobsAdded)
 	maps.DeleteFunc(added, func(scope string, _ int64) bool { return !q.Sees(scope) })
 	for _, scope := range slices.Sorted(maps.Keys(added)) {
-		objectIfRefused("", "", tx.CheckQuota(scope, orrery.QuotaJobs, added[scope]))
+		objectIfRefused("", "", tx.CheckQuota(scope, access.QuotaJobs, added[scope]))
 	}
 	objectIfRefused("", "", limits.CheckJobLimit(tx, req.JobsCreated, added))
 	return objections
@@ -98,9 +98,9 @@ func authorizeAsWriter(tx *txn.Tx, row *txn.Command, body proto.Message, homes [
 		return nil
 	}
 	tx.Rights, tx.Author = maps.Clone(tx.Rights), proto.CloneOf(tx.Author)
-	for _, scope := range tx.Rights.Where(orrery.RoleRead) {
+	for _, scope := range tx.Rights.Where(access.RoleRead) {
 		if homes == nil || slices.Contains(homes, scope) {
-			tx.Rights[scope] = orrery.RoleAdmin
+			tx.Rights[scope] = access.RoleAdmin
 		}
 	}
 	tx.Author.Admin = true // the eventual writer may be an admin of the whole cluster

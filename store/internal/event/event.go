@@ -1,7 +1,7 @@
 package event
 
 import (
-	"github.com/orrery-scheduler/orrery/store/internal/access"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/notices"
 	"github.com/orrery-scheduler/orrery/store/internal/secrets"
 )
@@ -227,20 +227,20 @@ const (
 
 // Events about the whole cluster.
 const (
-	Paused           = "paused"                   // the cluster fires no due times
-	Unpaused         = "unpaused"                 // the cluster fires due times again
-	WritesPaused     = "writes_paused"            // jobs are neither created nor changed
-	WritesUnpaused   = "writes_unpaused"          // jobs can be written again
-	ConfigSet        = "config_set"               // the cluster's settings have changed
-	ClockSet         = "clock_set"                // the leader's time has stepped by ForNs, forward or back
-	VersionRaised    = "version_raised"           // the state follows the rules of a newer Version
-	HistoryForgotten = "history_forgotten"        // retention has dropped Count executions
-	HistoryCleared   = "history_cleared"          // a user has cleared Count executions from the history of a job
-	SecretSet        = secrets.EventSet           // a secret was created or replaced
-	SecretRemoved    = secrets.EventRemoved       // a secret was removed
-	TokensRevoked    = access.EventTokensRevoked  // Count tokens or logins were revoked
-	WorkerAdmitted   = access.EventWorkerAdmitted // the remote worker Member was admitted; has Admission
-	WorkerRemoved    = access.EventWorkerRemoved  // the remote worker Member was removed; has Admission
+	Paused           = "paused"                 // the cluster fires no due times
+	Unpaused         = "unpaused"               // the cluster fires due times again
+	WritesPaused     = "writes_paused"          // jobs are neither created nor changed
+	WritesUnpaused   = "writes_unpaused"        // jobs can be written again
+	ConfigSet        = "config_set"             // the cluster's settings have changed
+	ClockSet         = "clock_set"              // the leader's time has stepped by ForNs, forward or back
+	VersionRaised    = "version_raised"         // the state follows the rules of a newer Version
+	HistoryForgotten = "history_forgotten"      // retention has dropped Count executions
+	HistoryCleared   = "history_cleared"        // a user has cleared Count executions from the history of a job
+	SecretSet        = secrets.EventSet         // a secret was created or replaced
+	SecretRemoved    = secrets.EventRemoved     // a secret was removed
+	TokensRevoked    = auth.EventTokensRevoked  // Count tokens or logins were revoked
+	WorkerAdmitted   = auth.EventWorkerAdmitted // the remote worker Member was admitted; has Admission
+	WorkerRemoved    = auth.EventWorkerRemoved  // the remote worker Member was removed; has Admission
 
 	// CommandPanicked reports a bug: a command has panicked, and had no effect. Reason describes the panic, and the
 	// event names the command's job or execution.

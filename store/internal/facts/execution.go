@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/work"
@@ -13,25 +13,25 @@ import (
 
 // StateOf computes the state of an execution from its outcome and slots. It ignores the stored field State, which is
 // set from this result.
-func StateOf(x *orrerypb.ExecutionRecord) orrery.State {
+func StateOf(x *orrerypb.ExecutionRecord) execution.State {
 	switch {
-	case x.Outcome != uint32(orrery.OutcomeNone):
-		return orrery.StateClosed
+	case x.Outcome != uint32(execution.OutcomeNone):
+		return execution.StateClosed
 	case !HasSlots(x):
-		return orrery.StateQueued
+		return execution.StateQueued
 	case x.Cancelling != "":
-		return orrery.StateCancelling
+		return execution.StateCancelling
 	case IsRunning(x):
-		return orrery.StateRunning
+		return execution.StateRunning
 	}
-	return orrery.StateBackoff
+	return execution.StateBackoff
 }
 
 // IsRunning reports whether an open execution has a running attempt.
 func IsRunning(x *orrerypb.ExecutionRecord) bool {
 	return x.Progress.GetRunning() > 0 ||
 		slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool {
-			return slot.State == uint32(orrery.StateRunning)
+			return slot.State == uint32(execution.StateRunning)
 		})
 }
 
@@ -47,7 +47,7 @@ func WaitsAside(x *orrerypb.ExecutionRecord) bool {
 
 // AwaitsJobs reports whether an execution is open and waits for jobs that its wait_for names.
 func AwaitsJobs(x *orrerypb.ExecutionRecord) bool {
-	return len(x.WaitsFor) > 0 && x.Outcome == uint32(orrery.OutcomeNone)
+	return len(x.WaitsFor) > 0 && x.Outcome == uint32(execution.OutcomeNone)
 }
 
 // AwaitsPing reports whether an open execution of a job that runs outside the cluster still waits for its first ping.
@@ -55,7 +55,7 @@ func AwaitsPing(x *orrerypb.ExecutionRecord) bool { return x.Elsewhere && len(x.
 
 // IsHeld reports whether an execution is open and cannot start because its job is paused or disabled.
 func IsHeld(x *orrerypb.ExecutionRecord) bool {
-	return x.Held != "" && x.Outcome == uint32(orrery.OutcomeNone)
+	return x.Held != "" && x.Outcome == uint32(execution.OutcomeNone)
 }
 
 // IsReopened reports whether an execution was closed once, and was opened again because a member came back with a lost
@@ -64,7 +64,9 @@ func IsReopened(x *orrerypb.ExecutionRecord) bool { return x.FormerOutcome != 0 
 
 // IsWithdrawn reports whether an execution is a repair or a manual run that was ended because the lost attempt that it
 // was to repeat was resumed.
-func IsWithdrawn(x *orrerypb.ExecutionRecord) bool { return x.Reason == string(orrery.ReasonResumed) }
+func IsWithdrawn(x *orrerypb.ExecutionRecord) bool {
+	return x.Reason == string(execution.ReasonResumed)
+}
 
 // SameWork reports whether two executions of a job have the same [work.Key].
 func SameWork(a, b *orrerypb.ExecutionRecord) bool { return work.KeyOf(a) == work.KeyOf(b) }
@@ -101,6 +103,6 @@ func RestoresBefore(execution uint64) uint64 { return execution / RestoreGap }
 // end in place: one that was withdrawn because the original execution resumed, one that only completes a success on the
 // members that were away, and a redo that was dropped before it started.
 func CountsInChain(x *orrerypb.ExecutionRecord) bool {
-	isDropped := x.Redoes && !work.HasStarted(x) && !IsFailure(x.Outcome) && x.Outcome != uint32(orrery.OutcomeSucceeded)
+	isDropped := x.Redoes && !work.HasStarted(x) && !IsFailure(x.Outcome) && x.Outcome != uint32(execution.OutcomeSucceeded)
 	return !IsWithdrawn(x) && !x.Completes && !isDropped
 }

@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/fired"
 )
@@ -47,11 +47,11 @@ func RanEarly(j *orrerypb.JobState, due int64) bool { return fired.Spans(j.GetEa
 
 // TroubleOf returns the kinds of problems that a job has had since its last recovery. States before version 5 did not
 // record problems, so a job without any whose last run failed or was lost counts as having a failure.
-func TroubleOf(j *orrerypb.JobState) orrery.News {
+func TroubleOf(j *orrerypb.JobState) job.News {
 	if j.Trouble == 0 && IsFailure(j.LastOutcome) {
-		return orrery.NewsFailure
+		return job.NewsFailure
 	}
-	return orrery.News(j.Trouble)
+	return job.News(j.Trouble)
 }
 
 // FailurePauseName returns the name of the pause that a job's pause_after has created after repeated failures. If there
@@ -72,7 +72,7 @@ func HadName(state *orrerypb.JobState, name string) bool {
 }
 
 // ScopeOfJob returns the scope that a job's definition names, or "" if it names none or job is nil.
-func ScopeOfJob(job *orrerypb.Job) string { return job.GetMetadata()[orrery.ScopeKey] }
+func ScopeOfJob(j *orrerypb.Job) string { return j.GetMetadata()[job.ScopeKey] }
 
 // WithDisabled returns a deep copy of a job's definition in which Disabled has the given value.
 func WithDisabled(definition *orrerypb.Job, disabled bool) *orrerypb.Job {

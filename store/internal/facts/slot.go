@@ -3,7 +3,7 @@ package facts
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -30,7 +30,7 @@ func LastAttempt(slot *orrerypb.SlotRecord) *orrerypb.AttemptRecord {
 // An instant in the past means that a retry has been waiting to start since then.
 func BackoffEnd(x *orrerypb.ExecutionRecord) (latest int64) {
 	for _, slot := range x.Slots {
-		if slot.State == uint32(orrery.StateBackoff) {
+		if slot.State == uint32(execution.StateBackoff) {
 			latest = max(latest, AddCapped(slot.BackoffSetNs, slot.BackoffForNs))
 		}
 	}
@@ -40,7 +40,7 @@ func BackoffEnd(x *orrerypb.ExecutionRecord) (latest int64) {
 // IsOrphaned reports whether a slot has a running attempt on a machine whose member name another machine has taken.
 // slot may be nil.
 func IsOrphaned(slot *orrerypb.SlotRecord) bool {
-	return slot.GetOrphaned() && slot.State == uint32(orrery.StateRunning)
+	return slot.GetOrphaned() && slot.State == uint32(execution.StateRunning)
 }
 
 // HasOrphan reports whether [IsOrphaned] is true for any slot of an execution.

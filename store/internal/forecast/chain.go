@@ -5,7 +5,8 @@ import (
 	"sort"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -20,7 +21,7 @@ func Upstream(q txn.Query, def *defs.Definition) []*defs.Definition {
 	chain, seen := []*defs.Definition{def}, map[string]bool{}
 	for i := 0; i < len(chain); i++ {
 		for _, need := range chain[i].Job.Needs {
-			if !seen[need.Job] && need.On.Matches(orrery.OutcomeSucceeded) {
+			if !seen[need.Job] && need.On.Matches(execution.OutcomeSucceeded) {
 				parent, _ := q.JobNamed(need.Job)
 				chain = append(chain, parent)
 				seen[need.Job] = true
@@ -52,7 +53,7 @@ func firstDue(q txn.Query, def *defs.Definition, after time.Time) (root *defs.De
 			continue
 		}
 		for _, need := range queue[0].Job.Needs {
-			if !seen[need.Job] && need.On.Matches(orrery.OutcomeSucceeded) {
+			if !seen[need.Job] && need.On.Matches(execution.OutcomeSucceeded) {
 				seen[need.Job] = true
 				parent, _ := q.JobNamed(need.Job)
 				queue = append(queue, parent)
@@ -78,7 +79,7 @@ func lastDue(d *defs.Definition, before time.Time) (due time.Time, date int32) {
 }
 
 // dueOn returns the first due time for a date that a job has neither fired nor skipped yet, or zero if there is none.
-func dueOn(d *defs.Definition, j *orrerypb.JobState, date orrery.Date) time.Time {
+func dueOn(d *defs.Definition, j *orrerypb.JobState, date schedule.Date) time.Time {
 	head := wire.Time(facts.NextDue(j))
 	if head.IsZero() || d.Schedule == nil {
 		return time.Time{}

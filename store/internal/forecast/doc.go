@@ -10,5 +10,5 @@
 // skip, an edit or a rise of the median run time, other packages make the timer expire at once.
 //
 // The package writes JobState.Finish and JobState.Late, and reports lateness through package alerts. It changes no
-// execution. The calculation of latest starts along a chain is [orrery.Forecast]; this package supplies its input.
+// execution. The calculation of latest starts along a chain is [job.Forecast]; this package supplies its input.
 package forecast

@@ -4,7 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
@@ -76,26 +78,26 @@ func Mask(q txn.Query, f *orrerypb.Forecast) {
 // twice: as the outlook from which [Verdict] decides, and as the record that clients see.
 func forecastOf(
 	q txn.Query, def *defs.Definition, due int64, date int32, now time.Time,
-) (orrery.Outlook, *orrerypb.Forecast) {
+) (job.Outlook, *orrerypb.Forecast) {
 	by, steps := def.Job.FinishAfter(wire.Time(due), q.State.Config()), map[string]*orrerypb.ForecastStep{}
 	triggered, reopened := isTriggered(q, def, now), map[string]bool{}
 	if !triggered {
 		findReopened(q, def.Job.Name, date, by, reopened)
 	}
-	outlook := orrery.Forecast(def.Job.Name, by, now, func(name string) orrery.Progress {
+	outlook := job.Forecast(def.Job.Name, by, now, func(name string) job.Progress {
 		def, j := q.JobNamed(name)
 		p := progressOf(q, def, j, wire.Time(due), date)
 		switch {
 		case triggered && isTriggered(q, def, now):
 			p = progressSince(q, def, j, due)
-		case reopened[name] && p.Ended == orrery.OutcomeSucceeded:
-			p.Ended = orrery.OutcomeNone
+		case reopened[name] && p.Ended == execution.OutcomeSucceeded:
+			p.Ended = execution.OutcomeNone
 		}
 		steps[name] = &orrerypb.ForecastStep{
 			Job:      name,
 			MedianNs: int64(p.Median),
 			Measured: spans.Total(j.Succeeded) >= spans.MinSamples,
-			Done:     p.Ended == orrery.OutcomeSucceeded,
+			Done:     p.Ended == execution.OutcomeSucceeded,
 		}
 		return p
 	})
@@ -129,17 +131,17 @@ func findReopened(q txn.Query, name string, date int32, by time.Time, known map[
 		return open
 	}
 	def, j := q.JobNamed(name)
-	next := dueOn(def, j, orrery.Date(date))
+	next := dueOn(def, j, schedule.Date(date))
 	open := !next.IsZero() && next.Before(by)
 	open = open || j.Outbox > 0 || slices.ContainsFunc(load.OpenIDs(q.KV, j.Uid), func(id uint64) bool {
 		x := load.Execution(q.KV, id)
 		return x.Date == date && x.Backfill == 0 && (x.DueNs != 0 || len(x.Parents) > 0)
 	})
 	for _, need := range def.Job.Needs {
-		if need.On.Matches(orrery.OutcomeSucceeded) {
+		if need.On.Matches(execution.OutcomeSucceeded) {
 			_, parent := q.JobNamed(need.Job)
-			end := facts.EndOn(parent.Ends, orrery.Date(date))
-			failed := end != orrery.OutcomeNone && !need.On.Matches(end) && def.Job.Join == orrery.JoinAll
+			end := facts.EndOn(parent.Ends, schedule.Date(date))
+			failed := end != execution.OutcomeNone && !need.On.Matches(end) && def.Job.Join == job.JoinAll
 			open = findReopened(q, need.Job, date, by, known) || failed || open
 		}
 	}
@@ -149,13 +151,13 @@ func findReopened(q txn.Query, name string, date int32, by time.Time, known map[
 
 // progressOf returns how far a job has come with its run for the date of a promise: whether the run is due, open,
 // running or has ended. due is the promise's due time.
-func progressOf(q txn.Query, def *defs.Definition, j *orrerypb.JobState, due time.Time, date int32) orrery.Progress {
-	p := orrery.Progress{
+func progressOf(q txn.Query, def *defs.Definition, j *orrerypb.JobState, due time.Time, date int32) job.Progress {
+	p := job.Progress{
 		Join:    def.Job.Join,
 		WaitFor: def.Job.WaitFor,
 		Median:  spans.Median(j),
-		Due:     dueOn(def, j, orrery.Date(date)),
-		Ended:   facts.EndOn(j.Ends, orrery.Date(date)),
+		Due:     dueOn(def, j, schedule.Date(date)),
+		Ended:   facts.EndOn(j.Ends, schedule.Date(date)),
 	}
 	// The job depends on its parents only if no due time of its own will start it.
 	if nextDue(def, due.Add(-1)).IsZero() {
@@ -174,7 +176,7 @@ func progressOf(q txn.Query, def *defs.Definition, j *orrerypb.JobState, due tim
 			start = x.StartedNs
 		}
 		for _, slot := range x.Slots {
-			if slot.State == uint32(orrery.StateRunning) {
+			if slot.State == uint32(execution.StateRunning) {
 				start = max(start, facts.LastAttempt(slot).AssignedNs)
 			}
 		}
@@ -186,15 +188,15 @@ func progressOf(q txn.Query, def *defs.Definition, j *orrerypb.JobState, due tim
 
 // progressSince is like [progressOf] for a job that triggers start. Any success from the instant since on keeps the
 // promise, whatever its date. A failure does not break the promise, because another file or message may still arrive.
-func progressSince(q txn.Query, def *defs.Definition, j *orrerypb.JobState, since int64) orrery.Progress {
+func progressSince(q txn.Query, def *defs.Definition, j *orrerypb.JobState, since int64) job.Progress {
 	date := int32(0)
 	if id, open := records.FirstID(q.KV, records.Open.Of(j.Uid)); open {
 		date = load.Execution(q.KV, id).Date
 	}
 	p := progressOf(q, def, j, wire.Time(since), date)
-	p.Ended = orrery.OutcomeNone
+	p.Ended = execution.OutcomeNone
 	if j.LastSuccessNs >= since {
-		p.Ended = orrery.OutcomeSucceeded
+		p.Ended = execution.OutcomeSucceeded
 	}
 	return p
 }

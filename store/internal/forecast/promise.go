@@ -3,7 +3,7 @@ package forecast
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -89,7 +89,7 @@ func promisedDate(q txn.Query, stored *orrerypb.FinishCheck, def, root *defs.Def
 	}
 	j := load.Job(q.KV, root.Record.Uid)
 	p := progressOf(q, root, j, last, stored.Date)
-	if p.Open || p.Ended != orrery.OutcomeNone || !p.Due.IsZero() {
+	if p.Open || p.Ended != execution.OutcomeNone || !p.Due.IsZero() {
 		return stored.Date
 	}
 	reached := lastReached(j, now)

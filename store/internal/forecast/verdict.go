@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -95,7 +95,7 @@ func reportLate(tx *txn.Tx, j *txn.Job, late *orrerypb.Forecast) {
 	if tx.State.Catalog.Scope(j.Scope) != nil {
 		tx.Flush() // Mask looks up scopes in the job index, which only Flush updates
 		late = proto.CloneOf(late)
-		Mask(txn.Query{State: tx.State, KV: tx.KV, Rights: orrery.Rights{j.Scope: orrery.RoleRead}}, late)
+		Mask(txn.Query{State: tx.State, KV: tx.KV, Rights: access.Rights{j.Scope: access.RoleRead}}, late)
 	}
 	alerts.ReportLate(tx, j, late)
 }

@@ -1,9 +1,10 @@
 package history
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/codec"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -45,7 +46,7 @@ func archivesAccepted(tx *txn.Tx, j *txn.Job) bool {
 	if a := tx.Meta.Archive; (a.GetLocation() == nil && !a.GetUndecided()) || tx.Restoring || !tx.Has(feature.RestoredWork) {
 		return false
 	}
-	return j.Def != nil && j.Def.Job.History != orrery.NoHistory
+	return j.Def != nil && j.Def.Job.History != job.NoHistory
 }
 
 func addAccepted(tx *txn.Tx, j *txn.Job, work *orrerypb.Accepted) {
@@ -66,8 +67,8 @@ func endsAcceptedWork(x *txn.Execution) bool {
 // afterwards, or a run of this cluster that a later restore stops.
 func mayBeWithdrawn(tx *txn.Tx, x *txn.Execution) bool {
 	unread := tx.Meta.Restored.GetUnread()
-	if unread == nil || x.Reason != string(orrery.ReasonRestored) || x.ClosedNs > tx.Meta.Restored.AtNs {
+	if unread == nil || x.Reason != string(execution.ReasonRestored) || x.ClosedNs > tx.Meta.Restored.AtNs {
 		return false
 	}
-	return x.Outcome == uint32(orrery.OutcomeSkipped) || x.Id <= unread.LastExecution
+	return x.Outcome == uint32(execution.OutcomeSkipped) || x.Id <= unread.LastExecution
 }

@@ -3,8 +3,8 @@ package history
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/codec"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gap"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -79,7 +79,7 @@ func redactSealed(values *orrerypb.Values) {
 // out when existing history is copied to the archive, because the archive may already have the outcome that the
 // execution really had.
 func IsEndedByRestore(x *orrerypb.ExecutionRecord) bool {
-	return x.Cancelling == string(orrery.ReasonRestored)
+	return x.Cancelling == string(execution.ReasonRestored)
 }
 
 // ArchiveWriter returns the writer that applies the archive's commands in tx. Its callbacks give package archive

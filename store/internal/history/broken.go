@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -105,7 +105,7 @@ func reducedCopy(tree *orrerypb.TreeRecord, x *orrerypb.ExecutionRecord) *orrery
 // successIn returns the tree's record of how the execution id ended, or nil unless that execution has succeeded.
 func successIn(tree *orrerypb.TreeRecord, id uint64) *orrerypb.Parent {
 	for _, p := range tree.Ended {
-		if p.Execution == id && p.Outcome == uint32(orrery.OutcomeSucceeded) {
+		if p.Execution == id && p.Outcome == uint32(execution.OutcomeSucceeded) {
 			return p
 		}
 	}

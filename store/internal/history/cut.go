@@ -3,7 +3,7 @@ package history
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -24,7 +24,7 @@ import (
 // IsNotable reports whether a closed execution is a failure, a miss or a repair. Such executions are kept longer than
 // routine ones. The arguments are the fields of the same names in an ExecutionRecord.
 func IsNotable(outcome uint32, missed bool, cause uint32) bool {
-	return facts.IsFailure(outcome) || missed || orrery.CauseKind(cause) == orrery.CauseRepair
+	return facts.IsFailure(outcome) || missed || execution.CauseKind(cause) == execution.CauseRepair
 }
 
 // notable is [IsNotable] for a decoded execution.

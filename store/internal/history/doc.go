@@ -19,9 +19,4 @@
 // cluster's limits of age and size are in package retention, and the archive's outbox is in package archive.
 //
 // Begin with [Trim] and [Drop].
-//
-// The package assigns these fields of ExecutionRecord, in stored records or in copies:
-//
-//	ArchiveRow Aside ClosedIndex ClosedNs Given JobName Outputs SealedResults SkippedToNs
-//	Skips Values
 package history

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/gap"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/archive"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -37,7 +37,7 @@ func addGapIfUnarchived(tx *txn.Tx, x *txn.Execution) {
 // current definition decides or, if that is gone, the version that the execution ran under.
 func hasNoHistory(tx *txn.Tx, x *txn.Execution) bool {
 	def := cmp.Or(tx.Job(x.Uid).Def, x.Def)
-	return def != nil && def.Job.History == orrery.NoHistory
+	return def != nil && def.Job.History == job.NoHistory
 }
 
 // gapsBeforeArchive returns gaps for all executions and audit entries that have already left the state, and that a new
@@ -62,7 +62,7 @@ func MigrateGaps(tx *txn.Tx) {
 	}
 	var gaps []*orrerypb.ArchiveGap
 	eachCutJob(tx, func(j *orrerypb.JobState) {
-		if load.Definition(tx.KV, j.Uid, j.Version).GetJob().GetHistory() == orrery.NoHistory {
+		if load.Definition(tx.KV, j.Uid, j.Version).GetJob().GetHistory() == job.NoHistory {
 			g := gapOfCut(gap.NoHistory, j)
 			g.ToNs = max(g.ToNs, j.LastErrorNs) // the latest failure is still kept, but was not archived either
 			gaps = archive.Collect(gaps, g)

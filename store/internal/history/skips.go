@@ -1,7 +1,7 @@
 package history
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -48,7 +48,7 @@ func AddSkip(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 // both were skipped for the same reason under the same version of the job. An owed skip must also be for the same date
 // and values. The caller ensures, by JobState.LastSkip, that no other execution came in between.
 func extendsSkip(last, x *orrerypb.ExecutionRecord) bool {
-	return x.DueNs > last.DueNs && x.Cause == last.Cause && orrery.CauseKind(x.Cause) == orrery.CauseScheduled &&
+	return x.DueNs > last.DueNs && x.Cause == last.Cause && execution.CauseKind(x.Cause) == execution.CauseScheduled &&
 		x.Reason == last.Reason && x.Blocker == last.Blocker && x.Pause == last.Pause &&
 		x.JobVersion == last.JobVersion && (!x.Owed || facts.SameWork(last, x))
 }
@@ -64,13 +64,13 @@ func MigrateSkips(tx *txn.Tx, j *txn.Job) {
 	var latest uint64 // the log index at which the latest failure was closed
 	for _, id := range records.AllIDs(tx.KV, records.Runs.Of(j.Uid)) {
 		x := tx.Execution(id)
-		switch orrery.Outcome(x.Outcome) {
-		case orrery.OutcomeSkipped:
+		switch execution.Outcome(x.Outcome) {
+		case execution.OutcomeSkipped:
 			x.Skips = 1
 			tx.SaveExecution(x)
 			j.SkipCount++
 			j.LastSkipNs = max(j.LastSkipNs, x.ClosedNs)
-		case orrery.OutcomeFailed, orrery.OutcomeLost:
+		case execution.OutcomeFailed, execution.OutcomeLost:
 			if x.ClosedIndex >= latest {
 				latest = x.ClosedIndex
 				j.LastFailure = id

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -44,7 +44,7 @@ func Trim(tx *txn.Tx, j *txn.Job) {
 }
 
 // RunsKept returns how many of its latest runs a job keeps, besides its latest failure. It is 0 for a job with
-// [orrery.NoHistory].
+// [job.NoHistory].
 func RunsKept(s *txn.State, def *defs.Definition) uint64 {
 	if def.Record.Job.GetHistory() == 0 && !s.Has(feature.KeptByAge) && !defs.IsDkronCompatible(def) {
 		return formerHistory
@@ -57,7 +57,7 @@ func RunsKept(s *txn.State, def *defs.Definition) uint64 {
 // version 9, it is 0 with any history limit of the job's own.
 func AsideLimit(s *txn.State, def *defs.Definition) uint64 {
 	own := def.Record.Job.GetHistory()
-	isLong := own >= jobs.DefaultHistory && s.Has(feature.LongHistories)
+	isLong := own >= job.DefaultHistory && s.Has(feature.LongHistories)
 	if (own != 0 && !isLong) || !s.Has(feature.KeptByAge) {
 		return 0
 	}

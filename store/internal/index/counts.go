@@ -1,7 +1,7 @@
 package index
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -26,7 +26,7 @@ type Counts struct {
 
 // CountsOf returns what an execution in its current state contributes to the counters of its job.
 func CountsOf(x *orrerypb.ExecutionRecord) Counts {
-	if x.Outcome != uint32(orrery.OutcomeNone) {
+	if x.Outcome != uint32(execution.OutcomeNone) {
 		c := Counts{Kept: 1, Skips: min(x.Skips, 1)}
 		if x.Aside {
 			c.RunsAside = 1 - c.Skips

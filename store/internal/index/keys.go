@@ -3,7 +3,8 @@ package index
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -19,7 +20,7 @@ type Key struct{ Key, Value string }
 // the job, and may be nil if the execution is closed. The timers of slots that are stored in records of their own are
 // not included; see [BackoffTimer].
 func KeysOf(x *orrerypb.ExecutionRecord, def *defs.Definition) []Key {
-	if x.Outcome != uint32(orrery.OutcomeNone) {
+	if x.Outcome != uint32(execution.OutcomeNone) {
 		return []Key{
 			{Key: historyOf(x).Key(x.Uid, x.Id), Value: pick.If(x.Undone, facts.KeptForRepair, "")},
 			{Key: records.Closed.Key(x.ClosedNs, x.Id)},
@@ -37,7 +38,7 @@ func KeysOf(x *orrerypb.ExecutionRecord, def *defs.Definition) []Key {
 	case !facts.HasSlots(x) && UsesResources(x, def):
 		keys = append(keys, Key{Key: records.InLine.Key(x.Id)})
 	case !facts.HasSlots(x):
-		keys = append(keys, Key{Key: records.Ready.Key(uint64(TurnOf(x.Rank, orrery.ExecutionID(x.Id))))})
+		keys = append(keys, Key{Key: records.Ready.Key(uint64(TurnOf(x.Rank, execution.ID(x.Id))))})
 	case HoldsResources(x), x.Progress.GetDue() > 0:
 		keys = append(keys, Key{Key: records.Assigned.Key(x.Id)})
 		if facts.HasOrphan(x) {
@@ -67,7 +68,7 @@ func historyOf(x *orrerypb.ExecutionRecord) records.ByOwner {
 func KeysOfDefinition(def *defs.Definition) (keys []Key) {
 	for _, need := range slices.Concat(def.Job.Needs, def.Job.WaitFor) {
 		var e load.Edge
-		same := func(other orrery.Need) bool { return other.Job == need.Job }
+		same := func(other job.Need) bool { return other.Job == need.Job }
 		if slices.ContainsFunc(def.Job.Needs, same) {
 			e |= load.EdgeNeeds
 		}

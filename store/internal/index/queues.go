@@ -1,7 +1,7 @@
 package index
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -22,7 +22,7 @@ const (
 // LaneOf returns the lane that an open execution belongs to, whether or not the execution still waits. Executions of
 // backfills from before version 6 have no backfill id, and belong to LaneSerial.
 func LaneOf(x *orrerypb.ExecutionRecord) string {
-	switch cause := orrery.CauseKind(x.Cause); {
+	switch cause := execution.CauseKind(x.Cause); {
 	case facts.AwaitsJobs(x):
 		return LaneAwaiting
 	case gate.AwaitsApproval(x):
@@ -31,7 +31,9 @@ func LaneOf(x *orrerypb.ExecutionRecord) string {
 		return LaneHeld
 	case x.Backfill != 0:
 		return LaneBackfill
-	case cause == orrery.CauseCatchUp, cause == orrery.CauseRepair, cause == orrery.CauseBackfill, x.QueuedBoot:
+	case cause == execution.CauseCatchUp,
+		cause == execution.CauseRepair, cause == execution.CauseBackfill,
+		x.QueuedBoot:
 		return LaneSerial
 	}
 	return LaneCurrent
@@ -47,7 +49,7 @@ type Turn uint64
 const idBits = 56
 
 // TurnOf returns the turn of the execution with the given rank and id.
-func TurnOf(rank uint32, id orrery.ExecutionID) Turn { return Turn(rank)<<idBits | Turn(id) }
+func TurnOf(rank uint32, id execution.ID) Turn { return Turn(rank)<<idBits | Turn(id) }
 
 // LastTurn returns the greatest turn that an execution of a job with the given priority can have.
 func LastTurn(priority int) Turn { return TurnOf(RankOf(priority), 1<<idBits-1) }
@@ -56,7 +58,7 @@ func LastTurn(priority int) Turn { return TurnOf(RankOf(priority), 1<<idBits-1) 
 func (t Turn) Rank() uint32 { return uint32(t >> idBits) }
 
 // Execution returns the id of the execution that has the turn.
-func (t Turn) Execution() orrery.ExecutionID { return orrery.ExecutionID(t & (1<<idBits - 1)) }
+func (t Turn) Execution() execution.ID { return execution.ID(t & (1<<idBits - 1)) }
 
 // defaultRank is the rank of jobs without a priority. Executions from before ranks existed have 0
 // and come first, as they are older.

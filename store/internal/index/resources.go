@@ -3,7 +3,8 @@ package index
 import (
 	"math"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -40,12 +41,12 @@ func appendUses(keys []Key, x *orrerypb.ExecutionRecord, def *defs.Definition) [
 		if HoldsResources(x) {
 			if x.Progress.GetItems() {
 				// Each running item holds the full amount. The cap keeps the product from overflowing.
-				n = min(n, math.MaxInt64/2/orrery.MaxItems) * int64(x.Progress.Running)
+				n = min(n, math.MaxInt64/2/job.MaxItems) * int64(x.Progress.Running)
 			}
 			keys = append(keys, Key{records.Holds.Key(name, x.Id), records.Number(uint64(n))})
 		} else if x.Ready {
 			keys = append(keys, Key{
-				records.Wants.Key(name, uint64(TurnOf(x.Rank, orrery.ExecutionID(x.Id)))), records.Number(uint64(n)),
+				records.Wants.Key(name, uint64(TurnOf(x.Rank, execution.ID(x.Id)))), records.Number(uint64(n)),
 			})
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -32,8 +32,8 @@ type Timer struct {
 	Set       time.Time     // when the timer was set, by the clock of the leader at that time
 	For       time.Duration // the duration that the timer was set for
 	Kind      TimerKind
-	Execution orrery.ExecutionID // the timer's execution; for TimerFinishBy, the uid of the job
-	Slot      int                // for TimerBackoff, the number of the slot that waits
+	Execution execution.ID // the timer's execution; for TimerFinishBy, the uid of the job
+	Slot      int          // for TimerBackoff, the number of the slot that waits
 
 	// N tells the timer apart from earlier timers of the same kind. For TimerBackoff, N is the number of the attempt
 	// that ended; for TimerFinishBy, the number of the check; and otherwise the revision of the execution.
@@ -53,7 +53,7 @@ func ParseTimer(key, value string) Timer {
 		Set:       wire.Time(int64(part(0))),
 		For:       time.Duration(part(1)),
 		Kind:      TimerKind(kind),
-		Execution: orrery.ExecutionID(id),
+		Execution: execution.ID(id),
 		Slot:      int(slot),
 		N:         int(part(2)),
 		Term:      part(3),
@@ -64,7 +64,7 @@ func ParseTimer(key, value string) Timer {
 // in back-off. A slot of a fan-out that is due for its first attempt has the state back-off too, but needs no timer,
 // because an event tells the leader about the slot.
 func BackoffTimer(x *orrerypb.ExecutionRecord, i int, slot *orrerypb.SlotRecord) Key {
-	if slot.State != uint32(orrery.StateBackoff) || (slot.N == 0 && x.Progress != nil) {
+	if slot.State != uint32(execution.StateBackoff) || (slot.N == 0 && x.Progress != nil) {
 		return Key{}
 	}
 	set := setAt{slot.BackoffSetNs, slot.BackoffTerm}
@@ -99,8 +99,9 @@ func StartWithin(x *orrerypb.ExecutionRecord, limit int64) int64 {
 	if x.Revision > 0 && x.DueNs > x.CreatedNs {
 		return limit
 	}
-	cause := orrery.CauseKind(x.Cause)
-	if cause != orrery.CauseScheduled && cause != orrery.CauseBooking && (cause != orrery.CauseCatchUp || x.Date == 0) {
+	cause := execution.CauseKind(x.Cause)
+	if cause != execution.CauseScheduled && cause != execution.CauseBooking &&
+		(cause != execution.CauseCatchUp || x.Date == 0) {
 		return limit
 	}
 	return max(0, facts.AddCapped(x.DueNs, limit)-x.CreatedNs)

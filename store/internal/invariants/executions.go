@@ -7,10 +7,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
@@ -52,7 +52,7 @@ func (c *checker) checkExecution(x *orrerypb.ExecutionRecord) {
 	running := 0
 	for i, slot := range x.Slots {
 		c.checkSlot(x, def, i, slot)
-		if slot.State != uint32(orrery.StateClosed) {
+		if slot.State != uint32(execution.StateClosed) {
 			running++
 		}
 	}
@@ -73,7 +73,7 @@ func (c *checker) checkProgress(x *orrerypb.ExecutionRecord, def *defs.Definitio
 		txn.SlotCountOf(slot).AddTo(rest, -1)
 		c.must(slot.Item.GetIndex() < x.Total && (i == 0 || slot.Item.GetIndex() > x.Slots[i-1].Item.GetIndex()),
 			"slot %d of execution %d has a wrong index", i, x.Id)
-		c.must(slot.State != uint32(orrery.StateQueued) || ((slot.N == 0 || slot.PassedTurn) && i >= int(p.Next)),
+		c.must(slot.State != uint32(execution.StateQueued) || ((slot.N == 0 || slot.PassedTurn) && i >= int(p.Next)),
 			"slot %d of execution %d will never be due", i, x.Id)
 		c.must(items.RowAt(x.Others, slot.Item.GetIndex()) == nil,
 			"slot %d of execution %d is also among its others", i, x.Id)
@@ -85,9 +85,9 @@ func (c *checker) checkProgress(x *orrerypb.ExecutionRecord, def *defs.Definitio
 	if x.Outcome != 0 {
 		return
 	}
-	window, canary := jobs.Window(&def.Job, int(x.Total), int(p.Succeeded)-attempts.CountSpared(x.Slots))
+	window, canary := job.Window(&def.Job, int(x.Total), int(p.Succeeded)-attempts.CountSpared(x.Slots))
 	inProgress, limit := p.Due+p.Running+p.Backoff, uint32(window)
-	failures := pick.If(canary, 1, jobs.FailureLimit(&def.Job, int(x.Total)))
+	failures := pick.If(canary, 1, job.FailureLimit(&def.Job, int(x.Total)))
 	stopped := x.Cancelling != "" || (failures > 0 && int(p.Failed) >= failures)
 	c.must(inProgress <= limit+countResumedSlots(x), "execution %d has %d slots in progress, parallel allows %d",
 		x.Id, inProgress, limit)
@@ -103,7 +103,7 @@ func (c *checker) checkProgress(x *orrerypb.ExecutionRecord, def *defs.Definitio
 // this number.
 func countResumedSlots(x *orrerypb.ExecutionRecord) (n uint32) {
 	for _, slot := range x.Slots {
-		if (slot.Final || slot.PassedTurn) && slot.State == uint32(orrery.StateRunning) {
+		if (slot.Final || slot.PassedTurn) && slot.State == uint32(execution.StateRunning) {
 			n++
 		}
 	}
@@ -116,7 +116,7 @@ func countResumedSlots(x *orrerypb.ExecutionRecord) (n uint32) {
 func (c *checker) checkSlot(x *orrerypb.ExecutionRecord, def *defs.Definition, i int, slot *orrerypb.SlotRecord) {
 	name := fmt.Sprintf("slot %d of execution %d", i, x.Id)
 	if len(slot.Attempts) == 0 {
-		c.must(slot.N == 0 && slot.Fence == 0 && slot.State != uint32(orrery.StateRunning),
+		c.must(slot.N == 0 && slot.Fence == 0 && slot.State != uint32(execution.StateRunning),
 			"%s has no attempt but is at attempt %d", name, slot.N)
 		return
 	}
@@ -125,14 +125,14 @@ func (c *checker) checkSlot(x *orrerypb.ExecutionRecord, def *defs.Definition, i
 		"%s does not match its last attempt", name)
 	for k, attempt := range slot.Attempts {
 		c.must(attempt.N == slot.N-uint32(len(slot.Attempts)-1-k), "%s: its attempts are not numbered in order", name)
-		running := attempt == last && slot.State == uint32(orrery.StateRunning)
+		running := attempt == last && slot.State == uint32(execution.StateRunning)
 		c.must(running == (attempt.Outcome == 0), "%s: attempt %d has outcome %d", name, attempt.N, attempt.Outcome)
 		c.must(attempt.Fence <= c.state.Meta.LastFence, "%s: fence %d was never issued", name, attempt.Fence)
 		c.must(c.fenceOwners[attempt.Fence] == 0, "%s: fence %d is also that of execution %d",
 			name, attempt.Fence, c.fenceOwners[attempt.Fence])
 		c.fenceOwners[attempt.Fence] = x.Id
 	}
-	c.must((slot.State == uint32(orrery.StateClosed)) == (slot.Outcome != 0), "%s: state %d with outcome %d",
+	c.must((slot.State == uint32(execution.StateClosed)) == (slot.Outcome != 0), "%s: state %d with outcome %d",
 		name, slot.State, slot.Outcome)
 	// The remaining checks need the retry policy. A closed execution that a restore has carried over from the replaced
 	// state may have run under a later version of the job than def.
@@ -140,7 +140,7 @@ func (c *checker) checkSlot(x *orrerypb.ExecutionRecord, def *defs.Definition, i
 		return
 	}
 	c.must(int(slot.N) <= 1+def.Job.Retry.Max, "%s is at attempt %d of %d", name, slot.N, 1+def.Job.Retry.Max)
-	if slot.State == uint32(orrery.StateBackoff) {
+	if slot.State == uint32(execution.StateBackoff) {
 		c.must(x.Cancelling == "", "%s waits for another attempt although it is being cancelled", name)
 		// A slot waits without a back-off if its next attempt was withdrawn before it started.
 		withdrawn := slot.BackoffForNs == 0 && c.state.Has(feature.Withdrawals)
@@ -179,16 +179,16 @@ func (c *checker) checkCauses() {
 	seen := make(map[string]uint64)
 	for _, x := range c.executions {
 		var cause string
-		switch orrery.CauseKind(x.Cause) {
-		case orrery.CauseChain:
+		switch execution.CauseKind(x.Cause) {
+		case execution.CauseChain:
 			cause = fmt.Sprintf("parent %d", x.Parent)
-		case orrery.CauseBooking:
+		case execution.CauseBooking:
 			mayLackBooking := x.Outcome != 0 || x.CarriedOver || facts.IsReopened(x)
 			c.must(mayLackBooking || load.Booking(c.kv, x.Uid, x.Booking).GetExecution() == x.Id,
 				"execution %d is not that of its booking", x.Id)
-		case orrery.CauseRepair:
+		case execution.CauseRepair:
 			cause = fmt.Sprintf("repair of %d", x.Repairs)
-		case orrery.CauseManual:
+		case execution.CauseManual:
 			cause = "request " + x.RequestId
 		}
 		if cause == "" || cause == "request " || x.CarriedOver || facts.IsWithdrawn(x) {
@@ -214,7 +214,8 @@ func (c *checker) checkTrees() {
 		for _, id := range tree.Broken {
 			x := load.Execution(c.kv, id)
 			c.must(
-				x.GetRoot() == tree.Root && x.GetOutcome() > uint32(orrery.OutcomeSucceeded) && x.GetRepairedBy() == 0,
+				x.GetRoot() == tree.Root && x.GetOutcome() > uint32(execution.OutcomeSucceeded) &&
+					x.GetRepairedBy() == 0,
 				"the tree of %d: execution %d is not to be repaired",
 				tree.Root,
 				id,

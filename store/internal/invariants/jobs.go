@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/backup"
@@ -116,7 +117,7 @@ func (c *checker) checkHistory(j *orrerypb.JobState, def *defs.Definition) {
 	c.must(uint64(len(skips)) <= min(runsKept, history.SkipsKept),
 		"job %q keeps %d records of skips", j.Name, len(skips))
 	for _, id := range records.AllIDs(c.kv, records.Runs.Of(j.Uid)) {
-		c.must(!j.SkipsApart || load.Execution(c.kv, id).Outcome != uint32(orrery.OutcomeSkipped),
+		c.must(!j.SkipsApart || load.Execution(c.kv, id).Outcome != uint32(execution.OutcomeSkipped),
 			"job %q: skip %d is stored among its runs", j.Name, id)
 	}
 	// The latest failure is kept even beyond the limit.
@@ -133,7 +134,7 @@ func (c *checker) checkHistory(j *orrerypb.JobState, def *defs.Definition) {
 	if j.LastFailure != 0 {
 		x := load.Execution(c.kv, j.LastFailure)
 		c.must(x.GetUid() == j.Uid &&
-			(x.GetOutcome() == uint32(orrery.OutcomeFailed) || x.GetOutcome() == uint32(orrery.OutcomeLost)),
+			(x.GetOutcome() == uint32(execution.OutcomeFailed) || x.GetOutcome() == uint32(execution.OutcomeLost)),
 			"job %q: its last failure %d is not one of its failed executions", j.Name, j.LastFailure)
 	}
 	if j.LastSkip != 0 {
@@ -167,12 +168,12 @@ func (c *checker) checkOverlap(j *orrerypb.JobState, def *defs.Definition) {
 	for _, id := range load.OpenIDs(c.kv, j.Uid) {
 		x := load.Execution(c.kv, id)
 		if x.JobVersion != j.Version || x.Revision > 0 || x.CarriedOver || facts.IsReopened(x) ||
-			(defs.IsDkronCompatible(def) && orrery.CauseKind(x.Cause) == orrery.CauseManual) {
+			(defs.IsDkronCompatible(def) && execution.CauseKind(x.Cause) == execution.CauseManual) {
 			return
 		}
 	}
 	limit := uint64(def.Job.MaxParallel)
-	if def.Job.Overlap != orrery.OverlapAllow {
+	if def.Job.Overlap != job.OverlapAllow {
 		limit = 1
 	}
 	c.must(limit == 0 || j.Open-j.Waiting <= limit, "job %q: %d executions run, its overlap policy allows %d",

@@ -8,7 +8,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/notices"
@@ -103,7 +103,7 @@ func (c *checker) readAll() {
 				return records.Tokens.Key(t.Id)
 			})
 			c.must(t.Id <= c.state.Meta.LastToken, "token %d: its id was never issued", t.Id)
-			c.wantKeys[access.HashKey(t.Hash)] = records.Number(t.Id)
+			c.wantKeys[auth.HashKey(t.Hash)] = records.Number(t.Id)
 		case records.Workers.Space:
 			w := readRecord(c, key, value, new(orrerypb.WorkerRecord), func(w *orrerypb.WorkerRecord) string {
 				return records.Workers.Key(w.Name)

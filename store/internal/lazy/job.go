@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/cache"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
@@ -91,9 +91,9 @@ func (j *Job) Unplaced() bool {
 		return false
 	}
 	last := &Execution{Query: j.Query, ID: slices.Max(past)}
-	switch orrery.Reason(peek.Bytes(last.Stored(), field.ExecutionReason)) {
-	case orrery.ReasonUnplaced, orrery.ReasonStartDeadline:
-	case orrery.ReasonReplaced:
+	switch execution.Reason(peek.Bytes(last.Stored(), field.ExecutionReason)) {
+	case execution.ReasonUnplaced, execution.ReasonStartDeadline:
+	case execution.ReasonReplaced:
 		if last.Attempts() > 0 || len(last.Decoded().WaitsFor) > 0 || last.Decoded().TakenOverBy != 0 {
 			return false
 		}

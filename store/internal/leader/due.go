@@ -3,7 +3,10 @@ package leader
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
@@ -23,7 +26,7 @@ type DueJob struct {
 	Head             time.Time           // the job's first undecided due time
 	Open             int                 // the number of the job's open executions
 	State            *orrerypb.JobState  // may be nil; see [NextDue.State]
-	Needs            orrery.Features     // what members must support for the job's part in its chain
+	Needs            placement.Features  // what members must support for the job's part in its chain
 }
 
 // Due returns up to limit jobs whose head, the first undecided due time, is at or before now, earliest first. next is
@@ -75,7 +78,7 @@ func IsBurst(s *txn.State, at time.Time) bool {
 
 // DueAt returns up to limit jobs that are next due exactly at the given instant, ordered by uid. Only uids greater than
 // after are returned.
-func DueAt(s *txn.State, at time.Time, after orrery.UID, limit int) (due []DueJob) {
+func DueAt(s *txn.State, at time.Time, after job.UID, limit int) (due []DueJob) {
 	s.KV.View(func(t *kv.Tx) {
 		t.Scan(
 			records.Due.Of(at.UnixNano()),
@@ -94,7 +97,7 @@ func DueAt(s *txn.State, at time.Time, after orrery.UID, limit int) (due []DueJo
 
 // Yields reports whether a job with this executor and priority lets other jobs go first while the servers are
 // overloaded. A job yields if it makes calls, such as HTTP requests, and its priority is not above the default.
-func Yields(executor string, priority int) bool { return priority <= 0 && orrery.IsCall(executor) }
+func Yields(executor string, priority int) bool { return priority <= 0 && option.IsCall(executor) }
 
 // jobYields applies [Yields] to a stored job, without decoding its records.
 func jobYields(t *kv.Tx, uid uint64) bool {
@@ -110,8 +113,8 @@ type DuePosition string
 
 // The limits of one call of [Overtaking].
 const (
-	overtakeExamines = 4096                // jobs examined: about 10 ms of work
-	overtakeFinds    = orrery.MaxFires / 4 // jobs returned: a quarter of what one log entry can fire
+	overtakeExamines = 4096                  // jobs examined: about 10 ms of work
+	overtakeFinds    = schedule.MaxFires / 4 // jobs returned: a quarter of what one log entry can fire
 )
 
 // Overtaking searches a backlog of due jobs for the jobs that should go first because they do not yield; see [Yields].

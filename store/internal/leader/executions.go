@@ -6,7 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
@@ -28,7 +29,7 @@ type JobExecution struct {
 
 	Some *SomeSlots // the slots that were read separately; nil if Execution contains all its slots
 
-	Needs orrery.Features // what members must support for the execution's part in its chain
+	Needs placement.Features // what members must support for the execution's part in its chain
 }
 
 // SomeSlots holds the requested slots of an execution, by slot number. A slot is the part of an execution for one item
@@ -65,7 +66,7 @@ func (je JobExecution) Slot(i int) *orrerypb.SlotRecord {
 func (je JobExecution) StrandedUntil() (until time.Time, recorded bool) {
 	patience := int64(je.Definition.Job.Retry.Patience())
 	until = wire.Time(facts.AddCapped(facts.BackoffEnd(je.Execution), patience))
-	return until, je.Execution.Reason == string(orrery.ReasonUnplaced)
+	return until, je.Execution.Reason == string(execution.ReasonUnplaced)
 }
 
 // Waiting returns up to limit executions that may start and wait for members, in the order in which they should be
@@ -79,7 +80,7 @@ func Waiting(s *txn.State, after index.Turn, limit int) []JobExecution {
 
 // Ready is like [Waiting], but begins behind the execution with the id after. If that execution is no longer kept,
 // Ready begins with the first waiting execution.
-func Ready(s *txn.State, after orrery.ExecutionID, limit int) []JobExecution {
+func Ready(s *txn.State, after execution.ID, limit int) []JobExecution {
 	turn := index.Turn(0)
 	s.KV.View(func(t *kv.Tx) {
 		if x := load.Execution(t, uint64(after)); x != nil {
@@ -92,7 +93,7 @@ func Ready(s *txn.State, after orrery.ExecutionID, limit int) []JobExecution {
 // Lined returns up to limit executions that are in line for resources: they use resources, and have no members yet.
 // They are ordered by id, and have ids greater than after. [Waiting] omits these executions, so that they do not delay
 // executions that need no resources.
-func Lined(s *txn.State, after orrery.ExecutionID, limit int) []JobExecution {
+func Lined(s *txn.State, after execution.ID, limit int) []JobExecution {
 	if s.Meta.Restored.GetDrill() {
 		return nil
 	}
@@ -101,7 +102,7 @@ func Lined(s *txn.State, after orrery.ExecutionID, limit int) []JobExecution {
 
 // Assigned returns up to limit executions that have a running attempt, or an item or member whose turn has come. They
 // are ordered by id, and have ids greater than after.
-func Assigned(s *txn.State, after orrery.ExecutionID, limit int) []JobExecution {
+func Assigned(s *txn.State, after execution.ID, limit int) []JobExecution {
 	return executionsInIndex(s, records.Assigned.Prefix, uint64(after), limit)
 }
 
@@ -113,7 +114,7 @@ func Pending(s *txn.State) (lined, watches bool) {
 
 // Executions returns the executions with the given ids, open or closed, with all their slots. It omits executions that
 // are no longer kept.
-func Executions(s *txn.State, ids []orrery.ExecutionID) (found []JobExecution) {
+func Executions(s *txn.State, ids []execution.ID) (found []JobExecution) {
 	s.KV.View(func(t *kv.Tx) {
 		for _, id := range ids {
 			if x := load.Execution(t, uint64(id)); x != nil {
@@ -127,7 +128,7 @@ func Executions(s *txn.State, ids []orrery.ExecutionID) (found []JobExecution) {
 // ExecutionsWith is like [Executions], but its cost does not grow with the number of items. If an execution stores its
 // slots in separate records, as a fan-out does, only slot 0 and the slot numbers listed in slots are read. Use
 // [JobExecution.Slots] to visit them.
-func ExecutionsWith(s *txn.State, ids []orrery.ExecutionID, slots map[orrery.ExecutionID][]int) (found []JobExecution) {
+func ExecutionsWith(s *txn.State, ids []execution.ID, slots map[execution.ID][]int) (found []JobExecution) {
 	s.KV.View(func(t *kv.Tx) {
 		for _, id := range ids {
 			x := load.Execution(t, uint64(id))

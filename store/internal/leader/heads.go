@@ -4,8 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -27,7 +29,7 @@ type NextDue struct {
 
 	// LastDate is the date of the latest due time that has run, is about to run, or was skipped by "orrery job skip".
 	// Only [NextDues] sets it, and only for a job in the cluster's time zone whose history has that run. Otherwise it is 0.
-	LastDate orrery.Date
+	LastDate schedule.Date
 
 	// State is the input for [defs.Catalog.Timeline]. It is nil if the cluster has never had a named definition, such
 	// as a calendar or a pause, unless Last is in the future, or a due time after Last has fired.
@@ -51,7 +53,7 @@ func nextDue(s *txn.State, t *kv.Tx, j *orrerypb.JobState) NextDue {
 // jobs with uids greater than after. It returns the jobs that have or should have a next due time, that a pause holds,
 // or that have decided a due time which is still in the future. last is the value of after for the next page, or 0 at
 // the end.
-func NextDues(s *txn.State, after orrery.UID, limit int) (found []NextDue, last orrery.UID) {
+func NextDues(s *txn.State, after job.UID, limit int) (found []NextDue, last job.UID) {
 	examined := 0
 	s.KV.View(func(t *kv.Tx) {
 		t.Scan(records.Jobs.Prefix, records.Jobs.Key(uint64(after)+1), func(key, value string) bool {
@@ -65,7 +67,7 @@ func NextDues(s *txn.State, after orrery.UID, limit int) (found []NextDue, last 
 				}
 				found = append(found, d)
 			}
-			examined, last = examined+1, orrery.UID(j.Uid)
+			examined, last = examined+1, job.UID(j.Uid)
 			return examined < limit
 		})
 	})
@@ -77,14 +79,14 @@ func NextDues(s *txn.State, after orrery.UID, limit int) (found []NextDue, last 
 
 // lastDateRun returns the date of a job's latest execution for a due time that is open or has started, or that a
 // manual run has replaced. It returns 0 if there is none.
-func lastDateRun(t *kv.Tx, uid uint64) orrery.Date {
+func lastDateRun(t *kv.Tx, uid uint64) schedule.Date {
 	ids := append(load.OpenIDs(t, uid), load.RecentClosedIDs(t, uid)...)
 	slices.Sort(ids)
 	for _, id := range slices.Backward(ids) {
 		x := load.Execution(t, id)
-		hasRun := x.Outcome == uint32(orrery.OutcomeNone) || work.HasStarted(x) || x.TakenOverBy != 0
+		hasRun := x.Outcome == uint32(execution.OutcomeNone) || work.HasStarted(x) || x.TakenOverBy != 0
 		if work.IsForDueTime(x) && hasRun {
-			return orrery.Date(x.Date)
+			return schedule.Date(x.Date)
 		}
 	}
 	return 0

@@ -1,8 +1,9 @@
 package leader
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -40,7 +41,7 @@ func Watches(s *txn.State) (all []Watched) {
 			for _, name := range def.Job.Triggers[i].SecretNames() {
 				written += records.Instant(secrets.Load(t, name).GetSetNs())
 			}
-			givesBack := def.Job.Triggers[i].Kind == orrery.ExecutorRabbitMQ && s.Has(feature.Sources)
+			givesBack := def.Job.Triggers[i].Kind == option.ExecutorRabbitMQ && s.Has(feature.Sources)
 			written += pick.If(givesBack, "gives back", "")
 			if restored := s.Meta.Restored; restored != nil {
 				written += records.Instant(restored.AtNs)
@@ -54,7 +55,7 @@ func Watches(s *txn.State) (all []Watched) {
 				SinceNs:    def.Record.TriggersSinceNs[i],
 				Former:     catalog.FormerTriggers(def.Record, int(i)),
 				GivesBack:  givesBack,
-				EachMember: def.Job.Placement(s.Config()).Targets == orrery.TargetsAll,
+				EachMember: def.Job.Placement(s.Config()).Targets == placement.TargetsAll,
 
 				DoubtUntilNs:   j.DoubtUntilNs,
 				FormerClusters: s.Meta.Restored.GetClusters(),

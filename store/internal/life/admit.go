@@ -4,9 +4,10 @@ import (
 	"math"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
@@ -84,8 +85,8 @@ func limitPileUp(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	if len(inLine) < limit {
 		return false
 	}
-	alerts.ReportMissed(tx, j, x, orrery.ReasonPiledUp)
-	Skip(tx, x, orrery.ReasonPiledUp, inLine[0])
+	alerts.ReportMissed(tx, j, x, execution.ReasonPiledUp)
+	Skip(tx, x, execution.ReasonPiledUp, inLine[0])
 	return true
 }
 
@@ -112,8 +113,8 @@ func resourceQueueLimit(tx *txn.Tx, j *txn.Job) int {
 // the newest [gate.MaxHeld] rivals stay, counting x.
 func limitChained(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	if owed.BacklogIsFull(tx, j, x) {
-		alerts.ReportMissed(tx, j, x, orrery.ReasonPiledUp)
-		Skip(tx, x, orrery.ReasonPiledUp, oldestOpen(tx, j))
+		alerts.ReportMissed(tx, j, x, execution.ReasonPiledUp)
+		Skip(tx, x, execution.ReasonPiledUp, oldestOpen(tx, j))
 		return true
 	}
 	h := pauseOf(tx, j, x)
@@ -123,23 +124,23 @@ func limitChained(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	held := slices.DeleteFunc(owed.RivalsIn(tx, records.Queued.Of(j.Uid, index.LaneHeld), x), func(id uint64) bool {
 		return gate.SourceOf(tx.Execution(id).ExecutionRecord) != gate.Chain
 	})
-	switch orrery.Missed(h.Missed) {
-	case orrery.MissedSkip:
+	switch pause.Missed(h.Missed) {
+	case pause.MissedSkip:
 		// Whoever set the pause agreed to lose scheduled dates. The loss of other work is reported.
 		if owed.IsRequested(tx, x) {
 			x.Pause = h.Pause
-			alerts.ReportMissed(tx, j, x, orrery.ReasonPaused)
+			alerts.ReportMissed(tx, j, x, execution.ReasonPaused)
 		}
 		skipPaused(tx, x, h)
 		return true
-	case orrery.MissedOnce:
+	case pause.MissedOnce:
 		for _, id := range held {
 			skipPaused(tx, tx.Execution(id), h)
 		}
 	default:
 		for _, id := range held[:max(0, len(held)+1-gate.MaxHeld)] {
-			alerts.ReportMissed(tx, j, tx.Execution(id), orrery.ReasonPiledUp)
-			Skip(tx, tx.Execution(id), orrery.ReasonPiledUp, 0)
+			alerts.ReportMissed(tx, j, tx.Execution(id), execution.ReasonPiledUp)
+			Skip(tx, tx.Execution(id), execution.ReasonPiledUp, 0)
 		}
 	}
 	return false
@@ -148,7 +149,7 @@ func limitChained(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 // skipPaused skips an execution, and records which pause is the cause.
 func skipPaused(tx *txn.Tx, x *txn.Execution, h *orrerypb.Hold) {
 	x.Pause = h.Pause
-	Skip(tx, x, orrery.ReasonPaused, 0)
+	Skip(tx, x, execution.ReasonPaused, 0)
 }
 
 // revokeTurn saves an execution without slots as waiting, after the caller has recorded what it waits for. The

@@ -8,9 +8,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
@@ -69,8 +70,8 @@ func admitToApproval(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	}
 	// Several limits skip with the same reason. The expired request shows readers that the limit on approvals did.
 	x.Approval = &orrerypb.Approval{Rule: rule, AskedNs: tx.At, UntilNs: tx.At}
-	alerts.ReportMissed(tx, j, x, orrery.ReasonPiledUp)
-	Skip(tx, x, orrery.ReasonPiledUp, 0)
+	alerts.ReportMissed(tx, j, x, execution.ReasonPiledUp)
+	Skip(tx, x, execution.ReasonPiledUp, 0)
 	return true
 }
 
@@ -234,7 +235,7 @@ func reviewApprovalsAfterRepair(tx *txn.Tx, x *txn.Execution) {
 // A backfill does not notify again while an earlier request for the same job is open.
 func notifyApprovers(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	notify := x.Def.Job.Notify
-	if notify.On == orrery.NotifyNever || backfillHasAsked(tx, j, x) {
+	if notify.On == job.NotifyNever || backfillHasAsked(tx, j, x) {
 		return
 	}
 	if notify.After.URL != "" {
@@ -243,7 +244,7 @@ func notifyApprovers(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 			Webhook: x.Def.Record.Job.Notify.After,
 		})
 	}
-	if alerts.Subscriptions(tx, x.Scope).After != orrery.NotifyEndsNone {
+	if alerts.Subscriptions(tx, x.Scope).After != job.NotifyEndsNone {
 		alerts.Enqueue(tx, x, &orrerypb.Notification{Kind: gate.NotificationAsked})
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"io"
 	"strings"
 
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
@@ -84,22 +84,22 @@ func RunsTheSame(a, b *orrerypb.Job) bool {
 // writeInput adds to an approval's hash the parameter values of an execution, and the parent executions whose output
 // and members it may use.
 func writeInput(w io.Writer, x *txn.Execution) {
-	job := &x.Def.Job
-	values, err := values.Of(job, x.ExecutionRecord)
+	j := &x.Def.Job
+	values, err := values.Of(j, x.ExecutionRecord)
 	fmt.Fprintln(w, err == nil)
 	for _, v := range values {
 		fmt.Fprintf(w, "%x=%x:%x\n", v.Name, v.Text, v.Sealed)
 	}
 	for _, p := range x.Parents {
-		fmt.Fprintln(w, p.Execution, p.Outcome, p.Job == job.MemberOf)
+		fmt.Fprintln(w, p.Execution, p.Outcome, p.Job == j.MemberOf)
 	}
-	if jobs.Followed(job) == "" {
+	if job.Followed(j) == "" {
 		return
 	}
 	// A job that follows its parent item by item has other values for each item, so hash where the values come from.
-	for _, name := range job.Params.Names() {
-		p := job.Params[name]
-		fmt.Fprintf(w, "%x<%x\n", name, strings.TrimPrefix(p.From, job.Each.From+"."))
+	for _, name := range j.Params.Names() {
+		p := j.Params[name]
+		fmt.Fprintf(w, "%x<%x\n", name, strings.TrimPrefix(p.From, j.Each.From+"."))
 		if p.Default != nil {
 			fmt.Fprintf(w, "%x\n", *p.Default)
 		}

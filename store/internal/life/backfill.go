@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -24,7 +24,7 @@ func ReviewBackfill(tx *txn.Tx, id uint64) {
 		return
 	}
 	if b.Open > 0 {
-		stopBackfill(tx, b, func(x *txn.Execution) { Skip(tx, x, orrery.ReasonUnmet, 0) })
+		stopBackfill(tx, b, func(x *txn.Execution) { Skip(tx, x, execution.ReasonUnmet, 0) })
 		return
 	}
 	b.ClosedNs = tx.At
@@ -79,7 +79,7 @@ func cancelBackfill(
 		if tx.Has(feature.Work) {
 			x.Blocker = failure
 		}
-		if StopAttempts(tx, x, orrery.ReasonUser) {
+		if StopAttempts(tx, x, execution.ReasonUser) {
 			answer.Changed = true
 			tx.NoteAffected(x)
 		}

@@ -1,7 +1,7 @@
 package life
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
@@ -37,7 +37,7 @@ func StartBookings(tx *txn.Tx, j *txn.Job, limit uint32) (started bool) {
 			SkipLate(tx, x)
 		case IsOver(tx, j):
 			tx.EmitCreated(x)
-			Skip(tx, x, orrery.ReasonOver, 0)
+			Skip(tx, x, execution.ReasonOver, 0)
 		default:
 			Admit(tx, j, x, nil)
 		}
@@ -47,7 +47,7 @@ func StartBookings(tx *txn.Tx, j *txn.Job, limit uint32) (started bool) {
 
 // newBookedRun returns a new execution for the waiting booking b. The caller must admit or close it.
 func newBookedRun(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) *txn.Execution {
-	x := tx.NewExecution(j, orrery.CauseBooking)
+	x := tx.NewExecution(j, execution.CauseBooking)
 	x.Booking = key
 	x.DueNs = b.AtNs
 	x.Date = b.Date

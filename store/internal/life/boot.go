@@ -3,7 +3,7 @@ package life
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -18,7 +18,7 @@ import (
 // policy does not let the execution start at once, it waits for its turn, because no run on another member does its
 // work. It can also wait for an approval or for resources.
 func RunOnBoot(tx *txn.Tx, j *txn.Job, place *orrerypb.Place, date int32) {
-	x := tx.NewExecution(j, orrery.CauseBoot)
+	x := tx.NewExecution(j, execution.CauseBoot)
 	x.Date = date
 	owed.Mark(tx, j, x)
 	tx.EmitCreated(x)
@@ -37,7 +37,7 @@ func RunOnBoot(tx *txn.Tx, j *txn.Job, place *orrerypb.Place, date int32) {
 		return
 	}
 	if !tx.Has(feature.QueuedBoots) {
-		Skip(tx, x, orrery.ReasonOverlap, oldestOpen(tx, j))
+		Skip(tx, x, execution.ReasonOverlap, oldestOpen(tx, j))
 		return
 	}
 	x.Members = []string{place.Member}
@@ -50,7 +50,7 @@ func RunOnBoot(tx *txn.Tx, j *txn.Job, place *orrerypb.Place, date int32) {
 func replaceQueuedBoot(tx *txn.Tx, j *txn.Job, x *txn.Execution, member string) {
 	for _, id := range records.AllIDs(tx.KV, records.Queued.Of(j.Uid, index.LaneSerial)) {
 		if other := tx.Execution(id); other.QueuedBoot && slices.Contains(other.Members, member) {
-			Skip(tx, other, orrery.ReasonReplaced, x.Id)
+			Skip(tx, other, execution.ReasonReplaced, x.Id)
 			return
 		}
 	}
@@ -62,7 +62,7 @@ func awaitApprovalOnBoot(tx *txn.Tx, j *txn.Job, x *txn.Execution, member string
 	x.Members = []string{member}
 	for _, id := range unapprovedIDs(tx.KV, j.Uid) {
 		if other := tx.Execution(id); other.Cause == x.Cause && slices.Equal(other.Members, x.Members) {
-			Skip(tx, other, orrery.ReasonReplaced, x.Id)
+			Skip(tx, other, execution.ReasonReplaced, x.Id)
 		}
 	}
 	admitToApproval(tx, j, x)
@@ -83,7 +83,7 @@ func endEarlierBoot(tx *txn.Tx, j *txn.Job, member string) {
 
 // bootedSince reports whether x is an @reboot execution whose job has since run for a later boot of the same member.
 func bootedSince(tx *txn.Tx, x *txn.Execution) bool {
-	if !tx.Has(feature.Stranding) || orrery.CauseKind(x.Cause) != orrery.CauseBoot {
+	if !tx.Has(feature.Stranding) || execution.CauseKind(x.Cause) != execution.CauseBoot {
 		return false
 	}
 	for _, id := range append(load.OpenIDs(tx.KV, x.Uid), load.RecentClosedIDs(tx.KV, x.Uid)...) {
@@ -96,5 +96,6 @@ func bootedSince(tx *txn.Tx, x *txn.Execution) bool {
 
 // isForBoot reports whether an execution, which may be nil, was started by a boot of the given member.
 func isForBoot(x *txn.Execution, member string) bool {
-	return x != nil && orrery.CauseKind(x.Cause) == orrery.CauseBoot && len(x.Slots) > 0 && x.Slots[0].Member == member
+	return x != nil && execution.CauseKind(x.Cause) == execution.CauseBoot && len(x.Slots) > 0 &&
+		x.Slots[0].Member == member
 }

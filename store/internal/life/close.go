@@ -6,10 +6,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
@@ -35,7 +35,7 @@ import (
 // all before the outer call continues. A work queue would be flatter, but would emit events and allot ids in another
 // order, and old logs must replay to the same state. For the same reason, even steps that do not depend on each other
 // must keep their order.
-func Close(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.Reason) {
+func Close(tx *txn.Tx, x *txn.Execution, outcome execution.Outcome, reason execution.Reason) {
 	j := tx.Job(x.Uid)
 
 	// 1. Migrate a job that an older release wrote. Both steps infer records from the job's history, so they must read
@@ -44,7 +44,7 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.R
 	owed.MigrateJob(tx, j)
 
 	// 2. Write the end into the execution. Almost every later step reads the outcome from there.
-	if outcome == orrery.OutcomeSucceeded {
+	if outcome == execution.OutcomeSucceeded {
 		alerts.ReportAway(tx, j, x) // like every miss, before the execution has an outcome
 	}
 	if owed.DropsDueTime(x, reason) {
@@ -74,7 +74,7 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.R
 	// 3. Update the due time, the job's count for pause_after and the booking, and take the output for child jobs out
 	// of the slots. ApplyPauseAfter and TakeHandedOutput both change the execution, so they must precede phase 4, which
 	// copies the execution for the archive.
-	if outcome == orrery.OutcomeSkipped {
+	if outcome == execution.OutcomeSkipped {
 		dues.Unfire(tx, j, x)
 	}
 	catalog.ApplyPauseAfter(tx, j, x)
@@ -86,7 +86,7 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.R
 	switch {
 	case tx.State.NoHistory:
 		history.Drop(tx, x)
-	case outcome == orrery.OutcomeSkipped && tx.Has(feature.SkipsApart):
+	case outcome == execution.OutcomeSkipped && tx.Has(feature.SkipsApart):
 		history.AddSkip(tx, j, x)
 	default:
 		tx.SaveExecution(x)
@@ -117,7 +117,7 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.R
 		reviewApprovalsAfterRepair(tx, x)
 	}
 	// A reopened execution that ends as it did before has been notified already.
-	if outcome != orrery.OutcomeSkipped && x.Outcome != x.FormerOutcome {
+	if outcome != execution.OutcomeSkipped && x.Outcome != x.FormerOutcome {
 		alerts.NotifyEnd(tx, x, end)
 	}
 
@@ -129,7 +129,7 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.R
 	// failure, and those with undone work. An ephemeral job and a failed backfill must end before phase 9, which would
 	// otherwise start their next execution.
 	history.Trim(tx, j)
-	if outcome == orrery.OutcomeSucceeded && !stats.PartiallyFailed(tx, x) && completesEphemeral(tx, j, x) {
+	if outcome == execution.OutcomeSucceeded && !stats.PartiallyFailed(tx, x) && completesEphemeral(tx, j, x) {
 		retireEphemeral(tx, j)
 	}
 	history.DropVersionIfUnused(tx, j, x.JobVersion)
@@ -195,12 +195,12 @@ func admitFollowUps(tx *txn.Tx, ended *txn.Execution) {
 // sharedValues returns the given values of a follow-up that apply to all items. It drops parameters that each item
 // takes from its own result in the parent: a person who overrode such a parameter did so for other items.
 func sharedValues(x *txn.Execution) *orrerypb.Values {
-	job := &x.Def.Job
-	parent := values.FollowedParent(job, x.Parents)
+	j := &x.Def.Job
+	parent := values.FollowedParent(j, x.Parents)
 	if x.Given == nil || parent == nil {
 		return x.Given
 	}
-	shared := jobs.SharedParams(job, orrery.Given{}, wire.ToParent(parent)).Names()
+	shared := job.SharedParams(j, job.Given{}, wire.ToParent(parent)).Names()
 	values := proto.CloneOf(x.Given)
 	maps.DeleteFunc(values.Plain, func(name, _ string) bool { return !slices.Contains(shared, name) })
 	maps.DeleteFunc(values.Sealed, func(name string, _ []byte) bool { return !slices.Contains(shared, name) })

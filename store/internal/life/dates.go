@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -32,7 +32,7 @@ const (
 // EndsItsDate reports whether the outcome of a closed execution counts as its job's outcome for the date. It does not
 // if the execution was skipped, was started for only some items, or only completes a roll on members that were absent.
 func EndsItsDate(x *txn.Execution) bool {
-	return x.Outcome != uint32(orrery.OutcomeSkipped) && !x.PartOfList && !x.Completes
+	return x.Outcome != uint32(execution.OutcomeSkipped) && !x.PartOfList && !x.Completes
 }
 
 // recordDateOutcome stores the outcome of a closed execution as its job's outcome for the date, and rechecks the
@@ -42,7 +42,7 @@ func recordDateOutcome(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	if x.Date == 0 || j.Deleted {
 		return
 	}
-	if x.Outcome != uint32(orrery.OutcomeSucceeded) || j.Finish != nil {
+	if x.Outcome != uint32(execution.OutcomeSucceeded) || j.Finish != nil {
 		// Have finish_by checked. Even a skip matters: the execution might have made up for an earlier failure.
 		tx.RecheckFinishBy(j, x.Date)
 	}

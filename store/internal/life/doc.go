@@ -33,13 +33,4 @@
 // each execution up again.
 //
 // Begin with [Admit], [Assign], [AfterAttempt] and [Close].
-//
-// The package assigns these fields of ExecutionRecord, in stored records or in copies:
-//
-//	Approval Author Blocker Booking ByIndex ByMember Cancelling Carried Cause
-//	ClosedIndex ClosedNs Date DueNs FollowUp Forced Given Held HeldBy
-//	Inherited JobVersion Members Missed OfMembers Others Outcome Parent Parents
-//	Pause Problem QueuedBoot Rank Ready ReadyNs Reason Refusals ReleasedNs
-//	ReleasedTerm Replacing RequestId Rerun Revision Scope Slots Source StandsIn
-//	StartedNs TakenOverBy TookNs Total UnderQuota WaitsFor Waiver WasHeld
 package life

@@ -3,10 +3,10 @@ package life
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
@@ -25,7 +25,7 @@ func SkipInDoubt(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	x.Missed = tx.Has(feature.RestoredWork)
 	ListItemsInDoubt(tx, x)
 	j.LastSkip = 0 // a span of skipped due times could not be retried
-	Skip(tx, x, orrery.ReasonRestored, 0)
+	Skip(tx, x, execution.ReasonRestored, 0)
 	j.LastSkip = 0
 	tx.SaveJob(j)
 }
@@ -57,7 +57,7 @@ func FollowsUnseenWork(tx *txn.Tx, x *txn.Execution) bool {
 			return false
 		}
 		hasMarks := parent.Marked || items.Count(items.Rows(parent.ExecutionRecord), items.Done.Is) > 0
-		return hasMarks && (!work.HasStarted(parent.ExecutionRecord) || jobs.Followed(&x.Def.Job) == p.Job)
+		return hasMarks && (!work.HasStarted(parent.ExecutionRecord) || job.Followed(&x.Def.Job) == p.Job)
 	})
 }
 
@@ -65,7 +65,7 @@ func FollowsUnseenWork(tx *txn.Tx, x *txn.Execution) bool {
 // because they only marked items as done.
 func continuesDoubt(tx *txn.Tx, x *txn.Execution) bool {
 	for old := tx.Execution(x.Repairs); old != nil; old = tx.Execution(old.Repairs) {
-		if old.Reason == string(orrery.ReasonRestored) || old.Id <= tx.Meta.Restored.Unwitnessed {
+		if old.Reason == string(execution.ReasonRestored) || old.Id <= tx.Meta.Restored.Unwitnessed {
 			return true
 		}
 		if work.HasStarted(old.ExecutionRecord) {

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
@@ -99,7 +99,7 @@ func breaksParams(x *txn.Execution, next *defs.Definition) bool {
 // parents have handed on.
 func losesValues(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	return len(x.Parents) > 0 &&
-		(jobs.ChangesSources(&x.Def.Job, &j.Def.Job, tx.WasRenamed) || dropsHandedValue(tx, j, x))
+		(job.ChangesSources(&x.Def.Job, &j.Def.Job, tx.WasRenamed) || dropsHandedValue(tx, j, x))
 }
 
 // dropsHandedValue reports whether the current version of a job would ignore a value that a chained execution has
@@ -115,9 +115,9 @@ func dropsHandedValue(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 		if _, isGiven := given.Values[name]; isGiven || given.Sealed[name] != nil {
 			return false
 		}
-		was := jobs.HandedBy(former.Params, name, root, formerParents)
-		now := jobs.HandedBy(next.Params, name, root, nextParents)
-		return was != jobs.SourceDefault && now != was && now != jobs.SourceResult
+		was := job.HandedBy(former.Params, name, root, formerParents)
+		now := job.HandedBy(next.Params, name, root, nextParents)
+		return was != job.SourceDefault && now != was && now != job.SourceResult
 	})
 }
 
@@ -126,13 +126,13 @@ func dropsHandedValue(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 func losesChoice(x *txn.Execution, next *defs.Definition) bool {
 	was, now := &x.Def.Job, &next.Job
 	if x.FollowUp {
-		return jobs.Followed(now) == ""
+		return job.Followed(now) == ""
 	}
 	isPinned := x.Chosen || (x.Completes && !x.OfMembers)
 	if isPinned && !was.FansOut() { // the choice is a list of members, which only each would override
 		return !now.Each.IsZero()
 	}
-	return (x.Chosen || x.Completes) && !jobs.FansOutOver(now, was.Each.IsZero())
+	return (x.Chosen || x.Completes) && !job.FansOutOver(now, was.Each.IsZero())
 }
 
 // dropOutdatedItems makes a repair run the whole job afresh if the job has gained or lost its each since the original

@@ -1,7 +1,7 @@
 package life
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
@@ -33,8 +33,8 @@ func admitElsewhere(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	switch {
 	case !x.Elsewhere:
 		return false
-	case orrery.CauseKind(x.Cause) != orrery.CauseScheduled: // a catch-up, or a request from before an edit
-		Skip(tx, x, orrery.ReasonElsewhere, 0)
+	case execution.CauseKind(x.Cause) != execution.CauseScheduled: // a catch-up, or a request from before an edit
+		Skip(tx, x, execution.ReasonElsewhere, 0)
 	default:
 		x.Ready = true
 		tx.SaveExecution(x)
@@ -44,13 +44,13 @@ func admitElsewhere(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 
 // EndElsewhere ends the only attempt of an execution that runs elsewhere, and so closes the execution. A ping must have
 // started the attempt.
-func EndElsewhere(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.Reason) {
+func EndElsewhere(tx *txn.Tx, x *txn.Execution, outcome execution.Outcome, reason execution.Reason) {
 	a := facts.LastAttempt(x.Slots[0])
 	a.EndedNs = tx.At
 	a.Outcome = uint32(outcome)
 	a.Reason = string(reason)
 	tx.EmitAttempt(x, 0, a, &orrerypb.Event{
-		Kind: pick.If(outcome == orrery.OutcomeLost, event.AttemptLost, event.AttemptEnded),
+		Kind: pick.If(outcome == execution.OutcomeLost, event.AttemptLost, event.AttemptEnded),
 	})
 	AfterAttempt(tx, x, 0, outcome)
 }

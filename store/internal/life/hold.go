@@ -5,9 +5,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -65,8 +65,8 @@ func setHolds(tx *txn.Tx, command *orrerypb.Holds) *orrerypb.Answer {
 
 // holdsDueOnly reports whether the named pause only holds due times, and lets existing executions start.
 func holdsDueOnly(tx *txn.Tx, name string) bool {
-	pause := defs.Current(tx.State.Catalog, defs.RefOf(wire.KindPause, name)).GetNamed().GetPause()
-	return tx.Has(feature.Rules) && orrery.PauseHolds(pause.GetHolds()) == orrery.HoldsDue && !tx.Knob("forget-rules")
+	p := defs.Current(tx.State.Catalog, defs.RefOf(wire.KindPause, name)).GetNamed().GetPause()
+	return tx.Has(feature.Rules) && pause.Holds(p.GetHolds()) == pause.HoldsDue && !tx.Knob("forget-rules")
 }
 
 // pausesInForce returns the pauses of jobs that the leader has last reported as in force. The result is cached, and
@@ -96,7 +96,7 @@ func IsPaused(tx *txn.Tx, j *txn.Job) bool {
 
 // covers reports whether a pause applies to a job, by the job's name and scope.
 func covers(h *orrerypb.Hold, j *txn.Job) bool {
-	return orrery.Pause{Jobs: h.Jobs, Scope: h.Scope}.CoversJob(j.Name, j.Scope)
+	return pause.Pause{Jobs: h.Jobs, Scope: h.Scope}.CoversJob(j.Name, j.Scope)
 }
 
 // pauseOf returns the pause in force that applies to an execution, or nil. Among several, it returns the pause whose

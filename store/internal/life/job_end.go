@@ -3,8 +3,9 @@ package life
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
@@ -38,7 +39,7 @@ func IsOver(tx *txn.Tx, j *txn.Job) bool {
 
 // RemoveJob deletes a job, frees its name and cancels its waiting executions. Running attempts may finish, but get no
 // retry. The job's record stays, marked as deleted, until nothing refers to it. reason goes into the event.
-func RemoveJob(tx *txn.Tx, j *txn.Job, reason orrery.Reason) {
+func RemoveJob(tx *txn.Tx, j *txn.Job, reason execution.Reason) {
 	j.Deleted = true // first, so that the executions that close below start no others of this job
 	j.NextNs = 0
 	history.DisownCut(tx, j.Cut)
@@ -70,17 +71,17 @@ func RemoveJob(tx *txn.Tx, j *txn.Job, reason orrery.Reason) {
 func abandon(tx *txn.Tx, x *txn.Execution) {
 	switch {
 	case !facts.HasSlots(x.ExecutionRecord):
-		Close(tx, x, orrery.OutcomeCancelled, orrery.ReasonDeleted)
+		Close(tx, x, execution.OutcomeCancelled, execution.ReasonDeleted)
 	case x.Elsewhere: // a deleted job accepts no pings, so the end would never be reported
-		StopAttempts(tx, x, orrery.ReasonDeleted)
+		StopAttempts(tx, x, execution.ReasonDeleted)
 	default:
-		attempts.CloseWaiting(tx, x, orrery.OutcomeCancelled)
+		attempts.CloseWaiting(tx, x, execution.OutcomeCancelled)
 		CloseIfDone(tx, x)
 	}
 }
 
 // completesEphemeral reports whether a successful execution ends its job, because the job is ephemeral. An execution of
-// an older version counts only if the job still does the same work; see [orrery.Job.SameWork].
+// an older version counts only if the job still does the same work; see [job.Job.SameWork].
 func completesEphemeral(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	return tx.Has(feature.JobEnds) && !j.Deleted && j.Def.Record.Job.Ephemeral && !tx.Knob("ephemeral-goes-on") &&
 		x.Def.Job.SameWork(j.Def.Job)
@@ -90,7 +91,7 @@ func completesEphemeral(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 // instead, and its executions that are not running are cancelled.
 func retireEphemeral(tx *txn.Tx, j *txn.Job) {
 	if _, needed := records.FirstID(tx.KV, records.Edges.Of(j.Name)); !needed {
-		RemoveJob(tx, j, orrery.ReasonOver)
+		RemoveJob(tx, j, execution.ReasonOver)
 		return
 	}
 	if !j.Over {
@@ -102,7 +103,7 @@ func retireEphemeral(tx *txn.Tx, j *txn.Job) {
 	tx.SaveJob(j)
 	for _, id := range load.OpenIDs(tx.KV, j.Uid) {
 		if x := tx.Execution(id); x != nil && !x.Closed() && !facts.IsRunning(x.ExecutionRecord) {
-			StopAttempts(tx, x, orrery.ReasonOver)
+			StopAttempts(tx, x, execution.ReasonOver)
 		}
 	}
 	j.QueueBlocked = false
@@ -114,7 +115,7 @@ func retireEphemeral(tx *txn.Tx, j *txn.Job) {
 // DeleteUnneeded deletes the ephemeral jobs among needs that have succeeded, and on which no job depends any more.
 // While a list of jobs is being written it only notes them in tx.Deferred, because a later job of the list may need
 // them.
-func DeleteUnneeded(tx *txn.Tx, needs []orrery.Need) {
+func DeleteUnneeded(tx *txn.Tx, needs []job.Need) {
 	if tx.DeferDeletes {
 		tx.DeferredDeletes = append(tx.DeferredDeletes, needs...)
 		return
@@ -125,7 +126,7 @@ func DeleteUnneeded(tx *txn.Tx, needs []orrery.Need) {
 			continue
 		}
 		if _, needed := records.FirstID(tx.KV, records.Edges.Of(j.Name)); !needed {
-			RemoveJob(tx, j, orrery.ReasonOver)
+			RemoveJob(tx, j, execution.ReasonOver)
 		}
 	}
 }

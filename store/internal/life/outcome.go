@@ -1,7 +1,7 @@
 package life
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
@@ -26,7 +26,7 @@ func CloseIfDone(tx *txn.Tx, x *txn.Execution) {
 	}
 	var worst *orrerypb.SlotRecord // stays nil if every slot was cancelled individually
 	for _, slot := range x.Slots {
-		if slot.State != uint32(orrery.StateClosed) {
+		if slot.State != uint32(execution.StateClosed) {
 			tx.SaveExecution(x)
 			return
 		}
@@ -35,12 +35,12 @@ func CloseIfDone(tx *txn.Tx, x *txn.Execution) {
 		}
 	}
 	switch {
-	case worst != nil && worst.Outcome != uint32(orrery.OutcomeSucceeded):
-		Close(tx, x, orrery.Outcome(worst.Outcome), closeReason(tx, x, worst))
+	case worst != nil && worst.Outcome != uint32(execution.OutcomeSucceeded):
+		Close(tx, x, execution.Outcome(worst.Outcome), closeReason(tx, x, worst))
 	case x.Progress.GetStopped() && tx.Has(feature.Resume):
 		// Lost attempts triggered stop_after, and then turned out to have succeeded. The slots that stop_after
 		// has skipped still need a repair, so the execution must not succeed.
-		Close(tx, x, orrery.OutcomeLost, orrery.ReasonSilent)
+		Close(tx, x, execution.OutcomeLost, execution.ReasonSilent)
 	default:
 		closeUnfailed(tx, x)
 	}
@@ -58,23 +58,23 @@ func CloseWithoutSlots(tx *txn.Tx, x *txn.Execution) {
 func closeUnfailed(tx *txn.Tx, x *txn.Execution) {
 	p := x.Progress
 	if p.GetLeft()+p.GetAwaited()+countCancelledAlone(x) > 0 && !tx.Knob("ignore-other-items") {
-		Close(tx, x, orrery.OutcomeFailed, orrery.ReasonIncomplete)
+		Close(tx, x, execution.OutcomeFailed, execution.ReasonIncomplete)
 		return
 	}
-	Close(tx, x, orrery.OutcomeSucceeded, orrery.ReasonNone)
+	Close(tx, x, execution.OutcomeSucceeded, execution.ReasonNone)
 }
 
 // severity ranks the outcome of a slot; the execution gets the outcome with the highest rank. Skipped ranks below
 // succeeded, so an execution only counts as skipped if no slot ran.
 func severity(slot *orrerypb.SlotRecord) int {
-	switch orrery.Outcome(slot.Outcome) {
-	case orrery.OutcomeCancelled:
+	switch execution.Outcome(slot.Outcome) {
+	case execution.OutcomeCancelled:
 		return 3
-	case orrery.OutcomeFailed:
+	case execution.OutcomeFailed:
 		return 2
-	case orrery.OutcomeLost:
+	case execution.OutcomeLost:
 		return 1
-	case orrery.OutcomeSkipped:
+	case execution.OutcomeSkipped:
 		return -1
 	}
 	return 0
@@ -82,25 +82,25 @@ func severity(slot *orrerypb.SlotRecord) int {
 
 // closeReason returns the reason to record for an execution, given the slot that decides its outcome: why the execution
 // was stopped, or else why the slot's last attempt ended.
-func closeReason(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord) orrery.Reason {
+func closeReason(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord) execution.Reason {
 	last := facts.LastAttempt(slot)
 	switch {
 	case x.Cancelling != "" && slot.Outcome == uint32(facts.StoppedOutcome(x.Cancelling)):
-		return orrery.Reason(x.Cancelling)
-	case slot.Outcome == uint32(orrery.OutcomeCancelled):
-		return orrery.ReasonDeleted // only the deletion of the job cancels slots without recording a reason
+		return execution.Reason(x.Cancelling)
+	case slot.Outcome == uint32(execution.OutcomeCancelled):
+		return execution.ReasonDeleted // only the deletion of the job cancels slots without recording a reason
 	case last == nil && slot.TakenOverBy != 0:
-		return orrery.ReasonSilent // as the lost attempt that the slot was to repeat
+		return execution.ReasonSilent // as the lost attempt that the slot was to repeat
 	case last == nil:
-		return orrery.ReasonUnplaced
+		return execution.ReasonUnplaced
 	}
-	return orrery.Reason(last.Reason)
+	return execution.Reason(last.Reason)
 }
 
 // isCancelledAlone reports whether a user has cancelled a slot individually, and not as part of its whole execution.
 func isCancelledAlone(x *txn.Execution, slot *orrerypb.SlotRecord) bool {
-	wholly := x.Cancelling != "" && facts.StoppedOutcome(x.Cancelling) == orrery.OutcomeCancelled
-	return slot.Cancelling && slot.Outcome == uint32(orrery.OutcomeCancelled) && !wholly
+	wholly := x.Cancelling != "" && facts.StoppedOutcome(x.Cancelling) == execution.OutcomeCancelled
+	return slot.Cancelling && slot.Outcome == uint32(execution.OutcomeCancelled) && !wholly
 }
 
 // countCancelledAlone returns how many slots of a closing execution were cancelled individually.

@@ -3,8 +3,9 @@ package life
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
@@ -44,21 +45,21 @@ func applyOverlap(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.
 		return start(tx, x, members)
 	case lane == index.LaneSerial, x.Booking != "" && x.WasHeld: // no policy drops a catch-up, a repair or a booking
 		tx.SaveExecution(x)
-	case IsApproved(x) && policy != orrery.OverlapReplace: // only replace drops approved work
+	case IsApproved(x) && policy != job.OverlapReplace: // only replace drops approved work
 		tx.SaveExecution(x)
-	case policy == orrery.OverlapSkip && onlyBackfillsAhead(j) && !tx.Knob("backfill-before-tonight"):
+	case policy == job.OverlapSkip && onlyBackfillsAhead(j) && !tx.Knob("backfill-before-tonight"):
 		tx.SaveExecution(x)
-	case policy == orrery.OverlapSkip && owed.KeepsTurn(tx, x):
+	case policy == job.OverlapSkip && owed.KeepsTurn(tx, x):
 		if other := owed.OpenDuplicate(tx, j, x); other != 0 {
-			reportLostWork(tx, x, x, orrery.ReasonOverlap) // the other may be stopping
-			Skip(tx, x, orrery.ReasonOverlap, other)
+			reportLostWork(tx, x, x, execution.ReasonOverlap) // the other may be stopping
+			Skip(tx, x, execution.ReasonOverlap, other)
 		} else {
 			tx.SaveExecution(x)
 		}
-	case policy == orrery.OverlapSkip:
-		reportLostWork(tx, x, x, orrery.ReasonOverlap)
-		Skip(tx, x, orrery.ReasonOverlap, oldestOpen(tx, j))
-	case policy == orrery.OverlapReplace:
+	case policy == job.OverlapSkip:
+		reportLostWork(tx, x, x, execution.ReasonOverlap)
+		Skip(tx, x, execution.ReasonOverlap, oldestOpen(tx, j))
+	case policy == job.OverlapReplace:
 		return replaceRivals(tx, j, x, members)
 	default: // queue, and allow beyond max_parallel
 		enqueue(tx, j, x)
@@ -68,7 +69,7 @@ func applyOverlap(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.
 
 // reportLostWork reports x as missed if the overlap policy is about to skip or cancel it, and no other
 // execution does its owed work. newcomer is the execution that the policy is applied to, which may be x.
-func reportLostWork(tx *txn.Tx, x, newcomer *txn.Execution, reason orrery.Reason) {
+func reportLostWork(tx *txn.Tx, x, newcomer *txn.Execution, reason execution.Reason) {
 	if j := tx.Job(x.Uid); owed.LosesWork(tx, j, x, newcomer) {
 		alerts.ReportMissed(tx, j, x, reason)
 	}
@@ -83,7 +84,7 @@ func mayStartAnother(tx *txn.Tx, j *txn.Job, lane string) bool {
 // bypassesOverlap reports whether an execution ignores the overlap policy. Manual executions do if their job follows
 // Dkron's rules.
 func bypassesOverlap(j *txn.Job, x *txn.Execution) bool {
-	return defs.IsDkronCompatible(j.Def) && orrery.CauseKind(x.Cause) == orrery.CauseManual
+	return defs.IsDkronCompatible(j.Def) && execution.CauseKind(x.Cause) == execution.CauseManual
 }
 
 // makeWay frees a job for a new execution in the given lane, if executions block it without running. Stranded
@@ -108,8 +109,8 @@ func makeWay(tx *txn.Tx, j *txn.Job, lane string) {
 // whether x has started on members.
 func replaceRivals(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.Place) bool {
 	for _, id := range owed.RivalsIn(tx, records.Queued.Of(j.Uid, index.LaneCurrent), x) {
-		reportLostWork(tx, tx.Execution(id), x, orrery.ReasonReplaced)
-		Skip(tx, tx.Execution(id), orrery.ReasonReplaced, x.Id)
+		reportLostWork(tx, tx.Execution(id), x, execution.ReasonReplaced)
+		Skip(tx, tx.Execution(id), execution.ReasonReplaced, x.Id)
 	}
 	// Block the job, or each rival that closes would start a queued execution, which this loop would cancel too.
 	j.QueueBlocked = tx.Has(feature.KeptWaiters)
@@ -117,8 +118,8 @@ func replaceRivals(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb
 		other := tx.Execution(id)
 		if !facts.WaitsInLane(other.ExecutionRecord) && other.Backfill == 0 && owed.AreRivals(tx, x, other) {
 			x.StandsIn = x.StandsIn || owed.StandsInFor(tx, x, other)
-			reportLostWork(tx, other, x, orrery.ReasonReplaced)
-			StopAttempts(tx, other, orrery.ReasonReplaced)
+			reportLostWork(tx, other, x, execution.ReasonReplaced)
+			StopAttempts(tx, other, execution.ReasonReplaced)
 		}
 	}
 	if j.QueueBlocked {
@@ -151,7 +152,7 @@ func ReclaimTurn(tx *txn.Tx, x *txn.Execution) {
 	j := tx.Job(x.Uid)
 	for _, id := range slices.Backward(load.OpenIDs(tx.KV, j.Uid)) {
 		if other := tx.Execution(id); other.Ready && !bypassesOverlap(j, other) && exceedsOverlap(tx, j, other) {
-			tx.EmitExecution(other, &orrerypb.Event{Kind: event.LeftLine, Reason: string(orrery.ReasonOverlap)})
+			tx.EmitExecution(other, &orrerypb.Event{Kind: event.LeftLine, Reason: string(execution.ReasonOverlap)})
 			other.Ready = false // keeps returnToLane from emitting LeftLine a second time
 			returnToLane(tx, other)
 		}

@@ -1,8 +1,9 @@
 package life
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/index"
@@ -85,15 +86,15 @@ func enqueue(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	for oldest := headOfFullQueue(tx, j, x); oldest != 0; oldest = headOfFullQueue(tx, j, x) {
 		// x can be older than the whole queue if it was held, or has waited for other jobs.
 		isOldest := x.Id < oldest && tx.Has(feature.Rechecks)
-		if j.Def.Job.QueueKeep == orrery.QueueKeepFirst || isOldest {
-			reportLostWork(tx, x, x, orrery.ReasonQueueFull)
+		if j.Def.Job.QueueKeep == job.QueueKeepFirst || isOldest {
+			reportLostWork(tx, x, x, execution.ReasonQueueFull)
 			skipForQueue(tx, j, x, oldestOpen(tx, j))
 			return
 		}
 		other := tx.Execution(oldest)
-		reportLostWork(tx, other, x, orrery.ReasonQueueFull)
+		reportLostWork(tx, other, x, execution.ReasonQueueFull)
 		if owed.AreRivals(tx, x, other) {
-			Skip(tx, other, orrery.ReasonQueueFull, x.Id)
+			Skip(tx, other, execution.ReasonQueueFull, x.Id)
 		} else {
 			skipForQueue(tx, j, other, x.Id)
 		}
@@ -125,9 +126,9 @@ func headOfFullQueue(tx *txn.Tx, j *txn.Job, x *txn.Execution) uint64 {
 // does its work, it is also reported as missed.
 func skipForQueue(tx *txn.Tx, j *txn.Job, x *txn.Execution, blocker uint64) {
 	if owed.KeepsTurn(tx, x) && owed.OpenDuplicate(tx, j, x) == 0 {
-		alerts.ReportMissed(tx, j, x, orrery.ReasonQueueFull)
+		alerts.ReportMissed(tx, j, x, execution.ReasonQueueFull)
 	}
-	Skip(tx, x, orrery.ReasonQueueFull, blocker)
+	Skip(tx, x, execution.ReasonQueueFull, blocker)
 }
 
 // returnToLane queues an execution without slots in its lane, and takes away its turn if it had one.

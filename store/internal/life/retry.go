@@ -1,8 +1,9 @@
 package life
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
@@ -14,7 +15,7 @@ import (
 
 // AfterAttempt decides what follows the last attempt of slot i, whose end the caller has recorded. The slot either
 // waits for a retry or closes, and the execution closes with its last slot.
-func AfterAttempt(tx *txn.Tx, x *txn.Execution, i int, outcome orrery.Outcome) {
+func AfterAttempt(tx *txn.Tx, x *txn.Execution, i int, outcome execution.Outcome) {
 	slot := tx.Slot(x, i)
 	slot.Refusals = 0 // a retry may be refused as often as a first attempt
 	again := shouldRetry(tx, x, slot, outcome)
@@ -27,7 +28,7 @@ func AfterAttempt(tx *txn.Tx, x *txn.Execution, i int, outcome orrery.Outcome) {
 		tx.RecheckFinishBy(tx.Job(x.Uid), x.Date) // the delay may put a finish_by at risk
 		return
 	}
-	if outcome != orrery.OutcomeSucceeded && (x.Cancelling != "" || slot.Cancelling) {
+	if outcome != execution.OutcomeSucceeded && (x.Cancelling != "" || slot.Cancelling) {
 		outcome = facts.StoppedOutcome(x.Cancelling)
 	}
 	attempts.CloseSlot(tx, x, i, outcome)
@@ -40,9 +41,9 @@ func AfterAttempt(tx *txn.Tx, x *txn.Execution, i int, outcome orrery.Outcome) {
 // shouldRetry reports whether a slot gets another attempt after one with the given outcome. The job's retry policy
 // decides, unless a retry is pointless (invalid parameters), unwanted (a cancellation, a deleted job, a later boot, a
 // manual run for the same work) or forbidden by on_lost.
-func shouldRetry(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord, outcome orrery.Outcome) bool {
-	if outcome == orrery.OutcomeSucceeded || slot.Final || slot.TakenOverBy != 0 ||
-		facts.LastAttempt(slot).GetReason() == string(orrery.ReasonParameters) {
+func shouldRetry(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord, outcome execution.Outcome) bool {
+	if outcome == execution.OutcomeSucceeded || slot.Final || slot.TakenOverBy != 0 ||
+		facts.LastAttempt(slot).GetReason() == string(execution.ReasonParameters) {
 		return false
 	}
 	if tx.Knob("retry-for-ever") {
@@ -52,10 +53,10 @@ func shouldRetry(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord, outcom
 	if stopped || tx.Job(x.Uid).Deleted || bootedSince(tx, x) {
 		return false
 	}
-	if outcome == orrery.OutcomeLost && x.Def.Job.OnLost == orrery.OnLostFail {
+	if outcome == execution.OutcomeLost && x.Def.Job.OnLost == job.OnLostFail {
 		return false
 	}
-	if x.Def.Job.OnLost == orrery.OnLostWait && tx.IsAbandoned(facts.LastAttempt(slot)) {
+	if x.Def.Job.OnLost == job.OnLostWait && tx.IsAbandoned(facts.LastAttempt(slot)) {
 		return false // no lease has stopped the process, which may still run, so a person must decide
 	}
 	return x.Def.Job.Retry.Again(int(slot.N), outcome)
@@ -75,7 +76,7 @@ func WithdrawAttempt(tx *txn.Tx, x *txn.Execution, i int, reason string) {
 	case tx.Job(x.Uid).Deleted:
 		tx.SaveExecution(x)
 		abandon(tx, x)
-	case !work.HasStarted(x.ExecutionRecord) && orrery.CauseKind(x.Cause) != orrery.CauseBoot && len(x.Members) == 0:
+	case !work.HasStarted(x.ExecutionRecord) && execution.CauseKind(x.Cause) != execution.CauseBoot && len(x.Members) == 0:
 		requeue(tx, x, since)
 	default:
 		tx.SaveExecution(x)
@@ -119,15 +120,15 @@ func requeue(tx *txn.Tx, x *txn.Execution, since int64) {
 // prove that its checkers notice such bugs.
 func plantSlotBugs(tx *txn.Tx, x *txn.Execution, i int) {
 	switch slot := tx.Slot(x, i); {
-	case tx.Knob("item-twice") && slot.N == 1 && slot.Outcome == uint32(orrery.OutcomeSucceeded) && x.Cancelling == "":
+	case tx.Knob("item-twice") && slot.N == 1 && slot.Outcome == uint32(execution.OutcomeSucceeded) && x.Cancelling == "":
 		slot.Outcome = 0
 		attempts.BackOff(tx, x, i)
 	case tx.Knob("close-before-items") && x.Progress.Running == 0:
-		attempts.CloseWaiting(tx, x, orrery.OutcomeSkipped)
+		attempts.CloseWaiting(tx, x, execution.OutcomeSkipped)
 	case tx.Knob("chain-per-item") && facts.HasOpenSlots(x.Progress) && x.Root == x.Id:
 		early := &orrerypb.Parent{Job: x.JobName, Execution: x.Id, Outcome: slot.Outcome}
 		for _, uid := range load.ChildIDs(tx.KV, x.JobName) {
-			child := tx.NewExecution(tx.Job(uid), orrery.CauseChain)
+			child := tx.NewExecution(tx.Job(uid), execution.CauseChain)
 			child.Parents = []*orrerypb.Parent{early}
 			child.Parent = x.Id
 			child.Date = x.Date

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
@@ -39,8 +39,8 @@ func start(tx *txn.Tx, x *txn.Execution, members []*orrerypb.Place) bool {
 		// Leave the closing to a later Assign, so that the consequences of that end do not interrupt the caller.
 		members = nil
 	}
-	if tx.Job(x.Uid).FoundNoMember && orrery.CauseKind(x.Cause) == orrery.CauseCatchUp {
-		x.Reason = string(orrery.ReasonUnplaced) // this catch-up lacks a member, as the due time just missed did
+	if tx.Job(x.Uid).FoundNoMember && execution.CauseKind(x.Cause) == execution.CauseCatchUp {
+		x.Reason = string(execution.ReasonUnplaced) // this catch-up lacks a member, as the due time just missed did
 	}
 	if len(members) > 0 {
 		attempts.CreateSlots(tx, x, members)
@@ -151,7 +151,7 @@ func closeUnstarted(tx *txn.Tx, x *txn.Execution) {
 	plan, err := chains.PlanItems(tx, x)
 	if err := cmp.Or(attempts.CheckHome(x), err); err != nil {
 		x.Problem = err.Error()
-		Close(tx, x, orrery.OutcomeFailed, orrery.ReasonParameters)
+		Close(tx, x, execution.OutcomeFailed, execution.ReasonParameters)
 		return
 	}
 	attempts.AdoptPlan(x, plan, false)

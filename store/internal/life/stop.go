@@ -1,7 +1,7 @@
 package life
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
@@ -13,9 +13,9 @@ import (
 
 // Skip closes an execution that has not started, as skipped. blocker is the id of the execution that caused the skip,
 // or 0 if none did.
-func Skip(tx *txn.Tx, x *txn.Execution, reason orrery.Reason, blocker uint64) {
+func Skip(tx *txn.Tx, x *txn.Execution, reason execution.Reason, blocker uint64) {
 	x.Blocker = blocker
-	Close(tx, x, orrery.OutcomeSkipped, reason)
+	Close(tx, x, execution.OutcomeSkipped, reason)
 }
 
 // SkipLate skips an execution that did not start in time, and reports it as missed. The recorded reason tells whether
@@ -23,17 +23,17 @@ func Skip(tx *txn.Tx, x *txn.Execution, reason orrery.Reason, blocker uint64) {
 // every outcome.
 func SkipLate(tx *txn.Tx, x *txn.Execution) {
 	if x.Progress != nil {
-		attempts.CloseWaiting(tx, x, orrery.OutcomeSkipped)
+		attempts.CloseWaiting(tx, x, execution.OutcomeSkipped)
 		tx.GatherSlots(x)
 	}
-	reason := orrery.ReasonStartDeadline
+	reason := execution.ReasonStartDeadline
 	switch {
 	case x.Elsewhere:
-		reason = orrery.ReasonNoPing
+		reason = execution.ReasonNoPing
 	case facts.AwaitsJobs(x.ExecutionRecord):
-		reason = orrery.ReasonUnmet
+		reason = execution.ReasonUnmet
 	case gate.AwaitsApproval(x.ExecutionRecord):
-		reason = orrery.ReasonUnapproved
+		reason = execution.ReasonUnapproved
 	}
 	alerts.ReportMissed(tx, tx.Job(x.Uid), x, reason)
 	Skip(tx, x, reason, 0)
@@ -44,7 +44,7 @@ func SkipLate(tx *txn.Tx, x *txn.Execution) {
 // it closes at once.
 //
 // StopAttempts returns false if the execution was being stopped already. The first reason then stays.
-func StopAttempts(tx *txn.Tx, x *txn.Execution, reason orrery.Reason) bool {
+func StopAttempts(tx *txn.Tx, x *txn.Execution, reason execution.Reason) bool {
 	if x.Cancelling != "" {
 		return false
 	}

@@ -1,7 +1,7 @@
 package life
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
@@ -30,7 +30,7 @@ func strand(tx *txn.Tx, x *txn.Execution, slots []*orrerypb.SlotAssignment, paus
 	if isStranded(x) {
 		return false
 	}
-	x.Reason = string(orrery.ReasonUnplaced)
+	x.Reason = string(execution.ReasonUnplaced)
 	tx.SaveExecution(x)
 	return true
 }
@@ -50,10 +50,10 @@ func namesOpenSlots(x *txn.Execution, slots []*orrerypb.SlotAssignment) bool {
 	}
 	open := 0
 	for i, slot := range x.Slots {
-		if slot.State == uint32(orrery.StateClosed) {
+		if slot.State == uint32(execution.StateClosed) {
 			continue
 		}
-		if slot.State != uint32(orrery.StateBackoff) || left[uint32(i)] != slot.N+1 {
+		if slot.State != uint32(execution.StateBackoff) || left[uint32(i)] != slot.N+1 {
 			return false
 		}
 		open++
@@ -63,7 +63,7 @@ func namesOpenSlots(x *txn.Execution, slots []*orrerypb.SlotAssignment) bool {
 
 // isStranded reports whether an open execution is marked as waiting only for absent members.
 func isStranded(x *txn.Execution) bool {
-	return facts.HasSlots(x.ExecutionRecord) && x.Reason == string(orrery.ReasonUnplaced)
+	return facts.HasSlots(x.ExecutionRecord) && x.Reason == string(execution.ReasonUnplaced)
 }
 
 // endStranded closes the stranded executions of a job, if the overlap policy would otherwise keep a new execution in

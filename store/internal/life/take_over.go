@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -27,7 +27,7 @@ func SkipFor(tx *txn.Tx, x *txn.Execution, by uint64) {
 		tx.SaveExecution(taker)
 	}
 	x.TakenOverBy = by
-	Skip(tx, x, orrery.ReasonReplaced, by)
+	Skip(tx, x, execution.ReasonReplaced, by)
 }
 
 // takeOverRetries ends the retries that would repeat the work of x, which has just been admitted. A repair that has not
@@ -44,7 +44,7 @@ func takeOverRetries(tx *txn.Tx, x *txn.Execution) {
 	for _, old := range slices.Backward(rivals) {
 		if !old.Closed() && !facts.HasSlots(old.ExecutionRecord) && runs.sharesAny(partsOf(tx, old)) {
 			old.TakenOverBy = x.Id
-			Skip(tx, old, orrery.ReasonReplaced, x.Id)
+			Skip(tx, old, execution.ReasonReplaced, x.Id)
 		}
 	}
 	for _, old := range rivals {

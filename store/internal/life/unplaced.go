@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -33,16 +35,16 @@ func handleUnplaced(tx *txn.Tx, x *txn.Execution) bool {
 		return true
 	}
 	if !reported {
-		alerts.ReportMissed(tx, j, x, orrery.ReasonUnplaced)
+		alerts.ReportMissed(tx, j, x, execution.ReasonUnplaced)
 	}
-	x.Reason = string(orrery.ReasonUnplaced)
+	x.Reason = string(execution.ReasonUnplaced)
 	tx.SaveExecution(x)
 	return !reported
 }
 
 // unplacedPolicy returns the misfire policy for a job's due times that find no member. Before version 6 of the state,
 // the job's start_deadline and executor did not affect the policy.
-func unplacedPolicy(tx *txn.Tx, j *txn.Job) orrery.MisfirePolicy {
+func unplacedPolicy(tx *txn.Tx, j *txn.Job) schedule.MisfirePolicy {
 	job := j.Def.Job
 	if !tx.State.Has(feature.Ungated) {
 		job.StartDeadline = 0
@@ -53,11 +55,11 @@ func unplacedPolicy(tx *txn.Tx, j *txn.Job) orrery.MisfirePolicy {
 
 // isUnplaced reports whether an open execution without slots is marked as having found no member in time.
 func isUnplaced(x *txn.Execution) bool {
-	return !facts.HasSlots(x.ExecutionRecord) && x.Reason == string(orrery.ReasonUnplaced)
+	return !facts.HasSlots(x.ExecutionRecord) && x.Reason == string(execution.ReasonUnplaced)
 }
 
 // tooOld reports whether the due time of an execution lies further back than a misfire policy catches up.
-func tooOld(tx *txn.Tx, x *txn.Execution, p orrery.MisfirePolicy) bool {
+func tooOld(tx *txn.Tx, x *txn.Execution, p schedule.MisfirePolicy) bool {
 	return tx.At-x.DueNs > int64(p.Window)
 }
 
@@ -65,22 +67,22 @@ func tooOld(tx *txn.Tx, x *txn.Execution, p orrery.MisfirePolicy) bool {
 // as a catch-up. Only the newest catch-ups stay, as many as the policy allows. They start one at a time, so a returning
 // member is not flooded. blocker is the id of the unplaced execution that x was stuck behind, or 0.
 func applyMisfire(tx *txn.Tx, j *txn.Job, x *txn.Execution, blocker uint64) {
-	alerts.ReportMissed(tx, j, x, orrery.ReasonUnplaced)
+	alerts.ReportMissed(tx, j, x, execution.ReasonUnplaced)
 	p := unplacedPolicy(tx, j)
 	skipped, kept := splitMissed(tx, pendingCatchUps(tx, j, x), p)
 	j.QueueBlocked = true // skipping one catch-up must not start another that is about to be skipped
 	for _, other := range slices.Backward(skipped) {
 		switch {
 		case other == x && len(kept) == 0:
-			Skip(tx, x, orrery.ReasonUnplaced, blocker)
+			Skip(tx, x, execution.ReasonUnplaced, blocker)
 		case len(kept) == 0 || tooOld(tx, other, p):
-			Skip(tx, other, orrery.ReasonUnplaced, 0)
+			Skip(tx, other, execution.ReasonUnplaced, 0)
 		default:
-			Skip(tx, other, orrery.ReasonUnplaced, kept[len(kept)-1].Id)
+			Skip(tx, other, execution.ReasonUnplaced, kept[len(kept)-1].Id)
 		}
 	}
 	if slices.Contains(kept, x) {
-		x.Cause = uint32(orrery.CauseCatchUp)
+		x.Cause = uint32(execution.CauseCatchUp)
 		returnToLane(tx, x)
 	}
 	j.QueueBlocked = false
@@ -91,7 +93,7 @@ func applyMisfire(tx *txn.Tx, j *txn.Job, x *txn.Execution, blocker uint64) {
 
 // splitMissed divides missed due times, given oldest first, by a misfire policy. It keeps the newest that are within
 // the policy's window, up to the policy's limit.
-func splitMissed(tx *txn.Tx, missed []*txn.Execution, p orrery.MisfirePolicy) (skipped, kept []*txn.Execution) {
+func splitMissed(tx *txn.Tx, missed []*txn.Execution, p schedule.MisfirePolicy) (skipped, kept []*txn.Execution) {
 	first := max(0, len(missed)-p.Waiting())
 	for first < len(missed) && tooOld(tx, missed[first], p) {
 		first++
@@ -104,12 +106,12 @@ func splitMissed(tx *txn.Tx, missed []*txn.Execution, p orrery.MisfirePolicy) (s
 func pendingCatchUps(tx *txn.Tx, j *txn.Job, x *txn.Execution) []*txn.Execution {
 	all := []*txn.Execution{x}
 	for _, id := range records.AllIDs(tx.KV, records.Queued.Of(j.Uid, index.LaneSerial)) {
-		if other := tx.Execution(id); other != x && orrery.CauseKind(other.Cause) == orrery.CauseCatchUp {
+		if other := tx.Execution(id); other != x && execution.CauseKind(other.Cause) == execution.CauseCatchUp {
 			all = append(all, other)
 		}
 	}
 	other := activeSerial(tx, j)
-	if other != nil && other != x && isUnplaced(other) && orrery.CauseKind(other.Cause) == orrery.CauseCatchUp {
+	if other != nil && other != x && isUnplaced(other) && execution.CauseKind(other.Cause) == execution.CauseCatchUp {
 		all = append(all, other)
 	}
 	slices.SortFunc(all, func(a, b *txn.Execution) int { return cmp.Compare(a.Id, b.Id) })
@@ -138,7 +140,7 @@ func activeSerial(tx *txn.Tx, j *txn.Job) (found *txn.Execution) {
 //
 // In all other cases it returns nil, and also with overlap: replace, which cancels the blockers.
 func UnplacedBlocker(tx *txn.Tx, j *txn.Job, due *txn.Execution) (oldest *txn.Execution) {
-	if !tx.Has(feature.Unplaced) || !work.IsForDueTime(due.ExecutionRecord) || j.Def.Job.Overlap == orrery.OverlapReplace ||
+	if !tx.Has(feature.Unplaced) || !work.IsForDueTime(due.ExecutionRecord) || j.Def.Job.Overlap == job.OverlapReplace ||
 		mayStartAnother(tx, j, index.LaneOf(due.ExecutionRecord)) {
 		return nil
 	}

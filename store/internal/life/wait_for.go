@@ -3,9 +3,10 @@ package life
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
@@ -34,7 +35,7 @@ func awaitJobs(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	if x.Backfill == 0 {
 		for _, id := range owed.RivalsIn(tx, records.Queued.OfDate(j.Uid, index.LaneAwaiting, x.Date), x) {
 			if other := tx.Execution(id); other.Backfill == 0 {
-				Skip(tx, other, orrery.ReasonReplaced, x.Id)
+				Skip(tx, other, execution.ReasonReplaced, x.Id)
 			}
 		}
 	}
@@ -57,7 +58,7 @@ func recheckWaitFor(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	}
 	revokeTurn(tx, x)
 	tx.EmitExecution(x, &orrerypb.Event{
-		Kind: event.Waiting, Reason: string(orrery.ReasonUnmet), DueNs: x.DueNs, Date: x.Date,
+		Kind: event.Waiting, Reason: string(execution.ReasonUnmet), DueNs: x.DueNs, Date: x.Date,
 	})
 	StartQueued(tx, j)
 	ReviewBackfill(tx, x.Backfill)
@@ -90,11 +91,11 @@ func unmetWaits(tx *txn.Tx, j *txn.Job, x *txn.Execution) (names []string) {
 			}
 			ends = part.Ends
 		}
-		end := facts.EndOn(ends, orrery.Date(x.Date))
+		end := facts.EndOn(ends, schedule.Date(x.Date))
 		if tx.Knob("wait-for-any-date") {
-			end = orrery.Outcome(awaited.LastOutcome)
+			end = execution.Outcome(awaited.LastOutcome)
 		}
-		if end == orrery.OutcomeNone || !need.On.Matches(end) || isDateOpen(tx, awaited, x) {
+		if end == execution.OutcomeNone || !need.On.Matches(end) || isDateOpen(tx, awaited, x) {
 			names = append(names, need.Job)
 		}
 	}

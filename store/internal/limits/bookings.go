@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
 	"github.com/orrery-scheduler/orrery/store/internal/peek"
@@ -18,7 +18,7 @@ import (
 func CheckWaitingBooking(tx *txn.Tx, scope string) *orrerypb.Answer {
 	scarce := teams.MayBeScarce(int64(tx.KV.Count(records.Bookings.Prefix)), int64(tx.State.MaxBookings)) ||
 		teams.MayBeScarce(int64(tx.Meta.BookingBytes), txn.BookingBytesKept)
-	refused := tx.CheckQuota(scope, orrery.QuotaBookings, 1)
+	refused := tx.CheckQuota(scope, access.QuotaBookings, 1)
 	if refused != nil || !scarce || tx.State.Teams().Of(scope) == "" {
 		return refused
 	}

@@ -1,7 +1,10 @@
 package limits
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 )
 
@@ -23,10 +26,10 @@ const BackfillsKept = 200
 
 // MaxNamed is how many calendars, pauses, resources and scopes a cluster can have, by kind. It must not be modified.
 var MaxNamed = map[string]int{
-	wire.KindCalendar: orrery.MaxCalendars,
-	wire.KindPause:    orrery.MaxPauses,
-	wire.KindResource: orrery.MaxResources,
-	wire.KindScope:    orrery.MaxScopes,
+	wire.KindCalendar: schedule.MaxCalendars,
+	wire.KindPause:    pause.MaxPauses,
+	wire.KindResource: placement.MaxResources,
+	wire.KindScope:    access.MaxScopes,
 }
 
 // The names of two shared tables, as refusals and status show them. Package reads names the other tables.

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -26,7 +26,7 @@ func CheckJobLimit(tx *txn.Tx, created int64, added map[string]int64) *orrerypb.
 		return nil
 	}
 	if created > 0 && all > tx.State.MaxJobs {
-		return apply.Refuse(orrery.Conflict,
+		return apply.Refuse(check.Conflict,
 			"the cluster would have %d jobs, and may have %d; delete some, or use bookings for work that runs once",
 			all, tx.State.MaxJobs)
 	}

@@ -1,7 +1,7 @@
 package limits
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/store/internal/archive"
 	"github.com/orrery-scheduler/orrery/store/internal/audit"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
@@ -54,7 +54,7 @@ var RoutineTable = &kv.Table{
 		if outcome == 0 || history.IsNotable(uint32(outcome), missed != 0, uint32(cause)) {
 			return kv.Row{}, false
 		}
-		age := pick.If(orrery.Outcome(outcome) == orrery.OutcomeSkipped, "0", "1") + key[len(key)-records.Digits:]
+		age := pick.If(execution.Outcome(outcome) == execution.OutcomeSkipped, "0", "1") + key[len(key)-records.Digits:]
 		return kv.Row{Owner: records.Number(uid) + scope, Size: 1, Age: age}, true
 	},
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/tidwall/btree"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 )
@@ -214,7 +214,7 @@ func (p Page) ends(position int) bool { return uint64(position) >= p.Start && !p
 // is empty, as clients that read page by page may ask for it.
 func (p Page) check(total int) error {
 	if p.Start > uint64(total) {
-		return orrery.Invalidf("list: start %d is past the %d results", p.Start, total)
+		return check.Invalidf("list: start %d is past the %d results", p.Start, total)
 	}
 	return nil
 }

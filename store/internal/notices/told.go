@@ -3,7 +3,7 @@ package notices
 import (
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -29,10 +29,10 @@ func ToldKey(receiver, incident string) string { return records.Told.Key(receive
 
 func (o Outbox) recordTold(command *orrerypb.RecordTold) *orrerypb.Answer {
 	if command.Receiver == "" || strings.Contains(command.Receiver, " ") {
-		return apply.Refuse(orrery.Invalid, "receiver %.100q: expected an id without spaces", command.Receiver)
+		return apply.Refuse(check.Invalid, "receiver %.100q: expected an id without spaces", command.Receiver)
 	}
 	if len(command.Open) > 0 && o.KV.Count(records.Told.Prefix) >= MaxTold+len(command.Ended) {
-		return apply.Refuse(orrery.Conflict, "receivers have %d open incidents, the most that the cluster keeps", MaxTold)
+		return apply.Refuse(check.Conflict, "receivers have %d open incidents, the most that the cluster keeps", MaxTold)
 	}
 	for _, incident := range command.Ended {
 		o.KV.Del(ToldKey(command.Receiver, incident))

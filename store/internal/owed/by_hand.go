@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -56,7 +56,7 @@ func NoteItemRuns(tx *txn.Tx, j *txn.Job, x *txn.Execution, until int64) {
 		if run.CreatedNs < x.DueNs {
 			break
 		}
-		isForItems := run.PartOfList && orrery.CauseKind(run.Cause) == orrery.CauseManual
+		isForItems := run.PartOfList && execution.CauseKind(run.Cause) == execution.CauseManual
 		if isForItems && isFor(run.Date, run.CreatedNs) && hasInputOf(run, x) {
 			x.ItemRuns = append(x.ItemRuns, id)
 		}
@@ -123,10 +123,10 @@ func noteByHand(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 // hasDoneWork reports whether x has succeeded, or is no repair and has failed for only some of its items or members.
 func hasDoneWork(tx *txn.Tx, x *txn.Execution) bool {
 	if !facts.IsFailure(x.Outcome) || x.Repairs != 0 {
-		return x.Outcome == uint32(orrery.OutcomeSucceeded)
+		return x.Outcome == uint32(execution.OutcomeSucceeded)
 	}
 	return slices.ContainsFunc(tx.Slots(x), func(slot *orrerypb.SlotRecord) bool {
-		return slot.Outcome == uint32(orrery.OutcomeSucceeded)
+		return slot.Outcome == uint32(execution.OutcomeSucceeded)
 	})
 }
 

@@ -20,9 +20,4 @@
 //
 // Begin with [Mark], for a new execution, and [Track], for one that has ended. [Standings] says
 // where work stands before it starts.
-//
-// The package assigns these fields of ExecutionRecord, in stored records or in copies:
-//
-//	ByMember Carried DoneBy DoneElsewhere ItemRuns Lacking Occurrence Origin Owed
-//	OwnDate PartOfList Subject Undone Yields
 package owed

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -14,10 +14,11 @@ import (
 )
 
 // formerDrops has the only reasons that leave work undone in a state without [feature.DroppedWork]. It never grows.
-var formerDrops = []orrery.Reason{
-	orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced, orrery.ReasonPiledUp, orrery.ReasonUnmet,
-	orrery.ReasonUnapproved, orrery.ReasonUser, orrery.ReasonDisabled, orrery.ReasonEarly, orrery.ReasonOver,
-	orrery.ReasonRestored,
+var formerDrops = []execution.Reason{
+	execution.ReasonOverlap, execution.ReasonQueueFull, execution.ReasonReplaced, execution.ReasonPiledUp,
+	execution.ReasonUnmet, execution.ReasonUnapproved, execution.ReasonUser, execution.ReasonDisabled,
+	execution.ReasonEarly, execution.ReasonOver,
+	execution.ReasonRestored,
 }
 
 // isDropped reports whether an owed run was skipped or cancelled although its work is still wanted.
@@ -27,7 +28,7 @@ func isDropped(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	if !x.Owed || isDone {
 		return false
 	}
-	if !tx.Has(feature.DroppedWork) && !slices.Contains(formerDrops, orrery.Reason(x.Reason)) {
+	if !tx.Has(feature.DroppedWork) && !slices.Contains(formerDrops, execution.Reason(x.Reason)) {
 		return false
 	}
 	return !isLetGo(tx, j, x)
@@ -39,22 +40,22 @@ func isHalfRedone(x *txn.Execution) bool { return x.Redoes && work.HasStarted(x.
 // isLetGo reports whether the reason for which an owed run was skipped or cancelled says that nobody wants its work.
 // Any reason that is not named here leaves the work undone.
 func isLetGo(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
-	switch orrery.Reason(x.Reason) {
-	case orrery.ReasonRejected, orrery.ReasonPaused, orrery.ReasonDeleted: // a person has decided so
+	switch execution.Reason(x.Reason) {
+	case execution.ReasonRejected, execution.ReasonPaused, execution.ReasonDeleted: // a person has decided so
 		return true
-	case orrery.ReasonUser:
+	case execution.ReasonUser:
 		return isGivenUp(tx, x)
-	case orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced:
+	case execution.ReasonOverlap, execution.ReasonQueueFull, execution.ReasonReplaced:
 		// Unless the drop was reported (see LosesWork), another run takes care of the date.
 		return x.Yields && !x.Missed && !work.HasStarted(x.ExecutionRecord)
-	case orrery.ReasonDisabled:
+	case execution.ReasonDisabled:
 		// Disabling a side branch of a chain leaves no scheduled dates owed, unless the branch needs every date.
 		wasAskedFor := x.Subject != 0 || (x.OwnDate && tx.Has(feature.DroppedWork))
 		return !wasAskedFor && !IsDated(tx, j)
-	case orrery.ReasonEarly, orrery.ReasonOver:
+	case execution.ReasonEarly, execution.ReasonOver:
 		// A job owes no dates before its start or after its expiry, and an ephemeral job owes no second success.
 		return x.Subject == 0 || j.Def.Job.Ephemeral
-	case orrery.ReasonRestored: // an earlier state shows the work of a booking only as a held booking
+	case execution.ReasonRestored: // an earlier state shows the work of a booking only as a held booking
 		return facts.BookingKeyOf(x.ExecutionRecord) != "" && !tx.Has(feature.RestoredWork)
 	}
 	return false

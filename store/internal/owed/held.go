@@ -1,7 +1,7 @@
 package owed
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -15,7 +15,7 @@ import (
 // DoubtOfBooking returns the undone record that a restore has left for the booking b, or nil.
 func DoubtOfBooking(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) *orrerypb.Undone {
 	u := load.Undone(tx.KV, j.Uid, WorkKey(work.Key{Date: b.Date, Subject: bookingSubject(key)}))
-	if u.GetReason() != string(orrery.ReasonRestored) || u.Chained {
+	if u.GetReason() != string(execution.ReasonRestored) || u.Chained {
 		return nil
 	}
 	return u

@@ -4,10 +4,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -283,12 +283,12 @@ func leftRows(x *orrerypb.ExecutionRecord, u *orrerypb.Undone) []*orrerypb.ItemR
 // because of the others. After a cancel, neither has a job that follows the items. The record of old then stays until a
 // person continues the chain, even if no item is left.
 func awaitsCollector(tx *txn.Tx, j *txn.Job, old *txn.Execution) bool {
-	if old.Outcome == uint32(orrery.OutcomeSucceeded) || items.Count(items.Rows(old.ExecutionRecord), items.State.GoesOn) == 0 {
+	if old.Outcome == uint32(execution.OutcomeSucceeded) || items.Count(items.Rows(old.ExecutionRecord), items.State.GoesOn) == 0 {
 		return false
 	}
 	return slices.ContainsFunc(load.ChildIDs(tx.KV, j.Name), func(uid uint64) bool {
 		child := tx.Job(uid)
-		hasFollowed := jobs.Followed(&child.Def.Job) == j.Name && old.Outcome != uint32(orrery.OutcomeCancelled)
+		hasFollowed := job.Followed(&child.Def.Job) == j.Name && old.Outcome != uint32(execution.OutcomeCancelled)
 		return facts.IsEnabled(child.JobState) && needsSuccessOf(child.Def, j.Name) && !hasFollowed
 	})
 }
@@ -296,7 +296,7 @@ func awaitsCollector(tx *txn.Tx, j *txn.Job, old *txn.Execution) bool {
 // keepApart gives the owed record u, of old, a key of its own if x has the same key but lacks some of its items, as
 // after an edit of the list. A failure of x would otherwise replace the record, and those items would be forgotten.
 func keepApart(tx *txn.Tx, j *txn.Job, x, old *txn.Execution, u *orrerypb.Undone) {
-	if x.Outcome == uint32(orrery.OutcomeSucceeded) || work.KeyOf(x) != work.KeyOf(u) || !lacksItems(tx, x, u) {
+	if x.Outcome == uint32(execution.OutcomeSucceeded) || work.KeyOf(x) != work.KeyOf(u) || !lacksItems(tx, x, u) {
 		return
 	}
 	RemoveUndone(tx, j, WorkKeyOf(u))

@@ -3,9 +3,9 @@ package owed
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -25,7 +25,7 @@ func Mark(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	if x.Root == x.Id {
 		x.Subject = subjectOf(x)
 	}
-	if orrery.CauseKind(x.Cause) == orrery.CauseChain && tx.Has(feature.Work) && takesInput(x) {
+	if execution.CauseKind(x.Cause) == execution.CauseChain && tx.Has(feature.Work) && takesInput(x) {
 		x.Origin = x.Root
 	}
 	x.OwnDate = x.OwnDate || x.Backfill != 0
@@ -53,8 +53,8 @@ func MarkDueTime(tx *txn.Tx, x *txn.Execution) {
 // with overlap: skip. Any other due time of the date then makes up for it, and a job that often overlaps stays quiet.
 // What a restore has stopped was not dropped by anybody.
 func YieldDueTime(x *txn.Execution) {
-	wasDropped := x.Outcome == uint32(orrery.OutcomeSkipped) || x.Outcome == uint32(orrery.OutcomeCancelled)
-	if wasDropped && x.Root == x.Id && !x.Missed && !x.OwnDate && x.Reason != string(orrery.ReasonRestored) {
+	wasDropped := x.Outcome == uint32(execution.OutcomeSkipped) || x.Outcome == uint32(execution.OutcomeCancelled)
+	if wasDropped && x.Root == x.Id && !x.Missed && !x.OwnDate && x.Reason != string(execution.ReasonRestored) {
 		x.Occurrence = 0
 	}
 }
@@ -66,21 +66,21 @@ func takesInput(x *txn.Execution) bool {
 	if x.Def == nil { // its job was deleted while it waited in the outbox
 		return false
 	}
-	job := &x.Def.Job
+	j := &x.Def.Job
 	followsSuccess := slices.ContainsFunc(x.Parents, func(p *orrerypb.Parent) bool {
-		return p.Outcome == uint32(orrery.OutcomeSucceeded)
+		return p.Outcome == uint32(execution.OutcomeSucceeded)
 	})
-	resolved, err := values.Of(job, x.ExecutionRecord)
+	resolved, err := values.Of(j, x.ExecutionRecord)
 	if err != nil {
 		return followsSuccess
 	}
-	if takesResult(x) || values.FollowedParent(job, x.Parents) != nil {
+	if takesResult(x) || values.FollowedParent(j, x.Parents) != nil {
 		return true
 	}
-	if !slices.ContainsFunc(job.Needs, func(n orrery.Need) bool { return jobs.TakesList(*job, n.Job) }) {
+	if !slices.ContainsFunc(j.Needs, func(n job.Need) bool { return job.TakesList(*j, n.Job) }) {
 		return false
 	}
-	list, err := job.Each.Items(resolved, values.NeededParents(job, x.ExecutionRecord))
+	list, err := j.Each.Items(resolved, values.NeededParents(j, x.ExecutionRecord))
 	if err != nil {
 		return followsSuccess
 	}
@@ -93,9 +93,9 @@ func takesResult(x *txn.Execution) bool {
 		return false
 	}
 	resolved, _ := values.Of(&x.Def.Job, x.ExecutionRecord) // values that do not fit are taken by nobody
-	return slices.ContainsFunc(resolved, func(v orrery.Value) bool {
+	return slices.ContainsFunc(resolved, func(v job.Value) bool {
 		parent := facts.ParentNamed(x.Parents, v.Job)
-		return v.Source == orrery.SourceResult && parent.GetOutcome() == uint32(orrery.OutcomeSucceeded)
+		return v.Source == job.SourceResult && parent.GetOutcome() == uint32(execution.OutcomeSucceeded)
 	})
 }
 
@@ -174,7 +174,7 @@ func passesItems(tx *txn.Tx, j *txn.Job) bool {
 	if j.Deleted || !j.Def.Job.FansOut() || !tx.Has(feature.ItemRows) {
 		return false
 	}
-	if parent := tx.JobNamed(jobs.Followed(&j.Def.Job)); parent != nil && FollowsItemsOf(tx, j, parent, parent.Name) {
+	if parent := tx.JobNamed(job.Followed(&j.Def.Job)); parent != nil && FollowsItemsOf(tx, j, parent, parent.Name) {
 		return true
 	}
 	return len(FollowersOf(tx, j)) > 0
@@ -183,13 +183,13 @@ func passesItems(tx *txn.Tx, j *txn.Job) bool {
 // FollowsItemsOf reports whether j runs once for each item of parent. name is what j's definition calls the parent,
 // which differs from parent.Name during a rename.
 func FollowsItemsOf(tx *txn.Tx, j, parent *txn.Job, name string) bool {
-	return tx.Has(feature.ItemRows) && jobs.Followed(&j.Def.Job) == name && parent.Def.Job.FansOut()
+	return tx.Has(feature.ItemRows) && job.Followed(&j.Def.Job) == name && parent.Def.Job.FansOut()
 }
 
 // FollowersOf returns the uids of the dependent jobs whose definitions ask to run for each item of j. It does not
 // check that j has items.
 func FollowersOf(tx *txn.Tx, j *txn.Job) []uint64 {
 	return slices.DeleteFunc(load.ChildIDs(tx.KV, j.Name), func(uid uint64) bool {
-		return jobs.Followed(&tx.Job(uid).Def.Job) != j.Name
+		return job.Followed(&tx.Job(uid).Def.Job) != j.Name
 	})
 }

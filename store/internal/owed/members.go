@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -26,7 +27,7 @@ func MissesMembers(x *orrerypb.ExecutionRecord) bool {
 // expected, such as laptops.
 func MissedMembers(tx *txn.Tx, x *txn.Execution) []*orrerypb.Item {
 	return slices.DeleteFunc(slices.Clone(x.Lacking), func(m *orrerypb.Item) bool {
-		w := access.LoadWorker(tx.KV, m.Text)
+		w := auth.LoadWorker(tx.KV, m.Text)
 		awayFor := max(0, tx.At-cmp.Or(w.GetAwaySinceNs(), tx.At))
 		return w.GetForgetAfterNs() > 0 || awayFor < w.GetAwayUpToNs()
 	})
@@ -76,7 +77,7 @@ func settleMembers(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 			noteCaughtUp(tx, tx.Execution(id), x)
 		}
 	}
-	if j.Undone == 0 || j.Def.Job.Placement(tx.State.Config()).Targets != orrery.TargetsAll {
+	if j.Undone == 0 || j.Def.Job.Placement(tx.State.Config()).Targets != placement.TargetsAll {
 		return
 	}
 	for _, u := range recordsOnDate(tx, j, x) {
@@ -103,7 +104,7 @@ func noteCaughtUp(tx *txn.Tx, old, x *txn.Execution) {
 
 func hasDoneMember(x *txn.Execution, member string) bool {
 	return slices.ContainsFunc(x.Slots, func(s *orrerypb.SlotRecord) bool {
-		return s.Member == member && s.Outcome == uint32(orrery.OutcomeSucceeded)
+		return s.Member == member && s.Outcome == uint32(execution.OutcomeSucceeded)
 	})
 }
 

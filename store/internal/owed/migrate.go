@@ -3,8 +3,8 @@ package owed
 import (
 	"cmp"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -47,7 +47,7 @@ func InferUndone(
 		add(record(j.LastFailure), false, j.LastErrorNs, j.LastErrorNs)
 	}
 	ran := max(j.LastSuccessNs, j.LastErrorNs)
-	if orrery.News(j.Trouble)&orrery.NewsMissed == 0 || j.LastSkipNs <= ran {
+	if job.News(j.Trouble)&job.NewsMissed == 0 || j.LastSkipNs <= ran {
 		return all
 	}
 	var first, last *orrerypb.ExecutionRecord

@@ -3,9 +3,9 @@ package owed
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -21,7 +21,7 @@ func TrackOutdated(tx *txn.Tx, tree *orrerypb.TreeRecord) {
 	if !tree.Repaired || !tx.Has(feature.Redo) {
 		return
 	}
-	isAlways := func(n orrery.Need) bool { return n.On == orrery.NeedAlways }
+	isAlways := func(n job.Need) bool { return n.On == job.NeedAlways }
 	for _, uid := range tree.Decided {
 		j := tx.Job(uid)
 		if j == nil || j.Deleted || !slices.ContainsFunc(j.Def.Job.Needs, isAlways) {
@@ -40,16 +40,16 @@ func TrackOutdated(tx *txn.Tx, tree *orrerypb.TreeRecord) {
 
 // isOutdated reports whether x has succeeded after a parent's failure, and that parent now has items or results for the
 // job. A job that takes neither, such as a clean-up, has missed nothing.
-func isOutdated(job *orrery.Job, x *txn.Execution, tree *orrerypb.TreeRecord) bool {
-	const succeeded = uint32(orrery.OutcomeSucceeded)
+func isOutdated(j *job.Job, x *txn.Execution, tree *orrerypb.TreeRecord) bool {
+	const succeeded = uint32(execution.OutcomeSucceeded)
 	if x.Outcome != succeeded || x.RepairedBy != 0 || x.DoneBy != 0 || x.Dismissed || x.Marked {
 		return false
 	}
 	return slices.ContainsFunc(x.Parents, func(seen *orrerypb.Parent) bool {
 		now := facts.ParentNamed(tree.Ended, seen.Job)
-		if seen.Outcome == succeeded || now.GetOutcome() != succeeded || jobs.Followed(job) == seen.Job {
+		if seen.Outcome == succeeded || now.GetOutcome() != succeeded || job.Followed(j) == seen.Job {
 			return false
 		}
-		return now.FannedOut || jobs.TakesResults(job, wire.ToParent(now))
+		return now.FannedOut || job.TakesResults(j, wire.ToParent(now))
 	})
 }

@@ -1,8 +1,8 @@
 package owed
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -163,7 +163,7 @@ func setKeptForRepair(tx *txn.Tx, u *orrerypb.Undone, keep bool) {
 	if x == nil || !x.Owed {
 		return
 	}
-	if facts.BookingKeyOf(x.ExecutionRecord) == "" || u.Reason == string(orrery.ReasonRestored) {
+	if facts.BookingKeyOf(x.ExecutionRecord) == "" || u.Reason == string(execution.ReasonRestored) {
 		x.Undone = keep
 		tx.SaveExecution(x)
 	}

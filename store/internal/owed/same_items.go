@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/items"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -67,9 +67,9 @@ func takesItemResults(x *txn.Execution) bool {
 	if x.Def == nil {
 		return len(x.Parents) > 0
 	}
-	job := &x.Def.Job
-	parent := values.FollowedParent(job, x.Parents)
-	return parent != nil && len(jobs.SharedParams(job, wire.ToGiven(x.Given), wire.ToParent(parent))) < len(job.Params)
+	j := &x.Def.Job
+	parent := values.FollowedParent(j, x.Parents)
+	return parent != nil && len(job.SharedParams(j, wire.ToGiven(x.Given), wire.ToParent(parent))) < len(j.Params)
 }
 
 // matchLinked finds the items of x and of old that are one piece of work, whatever the keys of the two chains: x is a

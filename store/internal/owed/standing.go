@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -67,7 +69,7 @@ func (l *lookup) laterJobs() []*lookup {
 
 // earlierJobs returns the jobs that the job runs after, directly or not, in the order of [txn.Upstream].
 func (l *lookup) earlierJobs() []*lookup {
-	return txn.Upstream(l.def.Job.Needs, func(need orrery.Need) (*lookup, []orrery.Need) {
+	return txn.Upstream(l.def.Job.Needs, func(need job.Need) (*lookup, []job.Need) {
 		uid, _ := load.UID(l.KV, need.Job)
 		parent, ok := l.lookUp(uid)
 		if !ok {
@@ -86,7 +88,7 @@ func (l *lookup) withDefinition(x *orrerypb.ExecutionRecord) *txn.Execution {
 // values, the items and Redo. The result is nil if x has no work left and is not redone, or if its job is deleted.
 func (all Standings) OfRetry(x *orrerypb.ExecutionRecord, command *orrerypb.Repair) *orrerypb.Standing {
 	l, ok := all.lookUp(x.Uid)
-	hasSucceeded := x.Outcome == uint32(orrery.OutcomeSucceeded) && !MissesMembers(x)
+	hasSucceeded := x.Outcome == uint32(execution.OutcomeSucceeded) && !MissesMembers(x)
 	if !ok || x.Outcome == 0 || (hasSucceeded && !command.Redo) {
 		return nil
 	}
@@ -143,7 +145,7 @@ func (all Standings) HasOpenTwin(uid uint64, u *orrerypb.Undone) bool {
 
 // maxOpenCompared is how many of a job's open executions are compared with a piece of work: as many as two of the
 // largest backfills have.
-const maxOpenCompared = 2 * orrery.MaxFires
+const maxOpenCompared = 2 * schedule.MaxFires
 
 // firstOpen returns the job's first open execution that has this date and for which fits returns true, or nil.
 func (l *lookup) firstOpen(date int32, fits func(*orrerypb.ExecutionRecord) bool) *orrerypb.ExecutionRecord {
@@ -183,7 +185,7 @@ func (l *lookup) successAfter(x *orrerypb.ExecutionRecord, fits func(*orrerypb.E
 	}
 	for _, other := range l.latest {
 		isLater := other.ClosedIndex > x.GetClosedIndex()
-		if isLater && other.Outcome == uint32(orrery.OutcomeSucceeded) && l.Sees(other.Scope) && fits(other) {
+		if isLater && other.Outcome == uint32(execution.OutcomeSucceeded) && l.Sees(other.Scope) && fits(other) {
 			return other.Id
 		}
 	}
@@ -193,7 +195,7 @@ func (l *lookup) successAfter(x *orrerypb.ExecutionRecord, fits func(*orrerypb.E
 // IsAllDoneElsewhere reports whether an execution has left some items, and other chains have done all of them since.
 func IsAllDoneElsewhere(x *orrerypb.ExecutionRecord) bool {
 	// Members that were away are left for the retry of a success.
-	wantsAway := x.Completes || x.Outcome == uint32(orrery.OutcomeSucceeded)
+	wantsAway := x.Completes || x.Outcome == uint32(execution.OutcomeSucceeded)
 	isLeft := func(s items.State) bool { return s.Unsettled() && (s != items.Away || wantsAway) }
 	return len(x.DoneElsewhere) > 0 && items.Count(items.CurrentRows(x), isLeft) == 0
 }

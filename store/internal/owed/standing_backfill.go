@@ -3,7 +3,7 @@ package owed
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 )
@@ -20,7 +20,7 @@ func (all Standings) SettledDates(backfill, uid uint64) []int32 {
 	isLeft := map[int32]bool{} // has each date of which the history keeps an unsuccessful execution
 	for _, id := range load.AllClosedIDs(l.KV, uid) {
 		x := load.Execution(l.KV, id)
-		if x.Backfill == backfill && x.Outcome != uint32(orrery.OutcomeSucceeded) {
+		if x.Backfill == backfill && x.Outcome != uint32(execution.OutcomeSucceeded) {
 			state, _ := l.stateOf(l.withDefinition(x), nil)
 			isLeft[x.Date] = isLeft[x.Date] || !state.IsSettled()
 		}

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -71,7 +71,7 @@ func (l *lookup) twinOf(old *txn.Execution) uint64 {
 		if facts.BookingKeyOf(other) != "" {
 			return other.Source == "" && inputOf(l.withDefinition(other)) == inputOf(old)
 		}
-		isChained := orrery.CauseKind(old.Cause) == orrery.CauseChain
+		isChained := execution.CauseKind(old.Cause) == execution.CauseChain
 		return isChained && other.Id < old.Id && standsInByHand(other, old.ExecutionRecord)
 	})
 }
@@ -79,18 +79,18 @@ func (l *lookup) twinOf(old *txn.Execution) uint64 {
 // standsInByHand reports whether other is a whole manual run that may be meant for the chain of x.
 func standsInByHand(other, x *orrerypb.ExecutionRecord) bool {
 	isSame := x.Occurrence == 0 && (x.Subject == 0 || other.Subject == x.Subject)
-	return isSame && orrery.CauseKind(other.Cause) == orrery.CauseManual && !other.PartOfList
+	return isSame && execution.CauseKind(other.Cause) == execution.CauseManual && !other.PartOfList
 }
 
 // laterRunByHand returns a manual execution of a later job whose work a repair of x would start again, or 0. With names,
 // the repair is only for those items.
 func (l *lookup) laterRunByHand(x *orrerypb.ExecutionRecord, names []string) uint64 {
-	if x.Completes || x.Outcome == uint32(orrery.OutcomeSucceeded) { // no job follows such a repair
+	if x.Completes || x.Outcome == uint32(execution.OutcomeSucceeded) { // no job follows such a repair
 		return 0
 	}
 	for _, later := range l.laterJobs() {
 		id := later.doneOrOpenSince(x, func(other *orrerypb.ExecutionRecord) bool {
-			if orrery.CauseKind(other.Cause) != orrery.CauseManual {
+			if execution.CauseKind(other.Cause) != execution.CauseManual {
 				return false
 			}
 			hasRun := slices.Contains(load.BriefTree(l.KV, x.Root).GetDecided(), later.job.Uid)
@@ -138,19 +138,19 @@ func (l *lookup) doubtOf(x *orrerypb.ExecutionRecord, names []string) (work.Doub
 	id, settled := x.Id, partsLeftAlone(x, names)
 	ranAgain := map[string]bool{}
 	for range txn.MaxInspected {
-		if x.Reason == string(orrery.ReasonRestored) && len(ranAgain) == 0 {
+		if x.Reason == string(execution.ReasonRestored) && len(ranAgain) == 0 {
 			return work.BeforeRestore, x.Id
 		}
 		for _, slot := range x.Slots {
 			part := partOf(x, slot)
-			doubt := work.DoubtOfSlot(slot, jobs.CallsWithEffect(l.def.Job))
+			doubt := work.DoubtOfSlot(slot, job.CallsWithEffect(l.def.Job))
 			if doubt != "" && !settled[part] && (!ranAgain[part] || doubt == work.LateSuccess) {
 				return doubt, x.Id
 			}
 			if slot.N > 0 {
 				ranAgain[part] = true
 			}
-			if slot.Outcome == uint32(orrery.OutcomeSucceeded) {
+			if slot.Outcome == uint32(execution.OutcomeSucceeded) {
 				settled[part] = true
 			}
 		}

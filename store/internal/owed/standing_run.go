@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -28,15 +30,15 @@ func (all Standings) OfRun(uid uint64, command *orrerypb.Manual) *orrerypb.Stand
 		return nil
 	}
 	run := &txn.Execution{Def: l.def, ExecutionRecord: &orrerypb.ExecutionRecord{
-		Cause: uint32(orrery.CauseManual), Date: command.Date, OwnDate: command.OwnDate, Given: command.Values,
+		Cause: uint32(execution.CauseManual), Date: command.Date, OwnDate: command.OwnDate, Given: command.Values,
 	}}
 	run.Subject = subjectOf(run)
 	policy := defs.OverlapOf(l.def, l.State.Has(feature.JobEnds))
 	if defs.IsDkronCompatible(l.def) {
-		policy = orrery.OverlapAllow // its manual runs ignore the policy
+		policy = job.OverlapAllow // its manual runs ignore the policy
 	}
 	isAtIt := func(x *orrerypb.ExecutionRecord) bool {
-		skipsRun := policy == orrery.OverlapSkip && x.Ready && x.Repairs == 0 // the answer to the run says that
+		skipsRun := policy == job.OverlapSkip && x.Ready && x.Repairs == 0 // the answer to the run says that
 		return l.isRetrying(x, run) && !skipsRun
 	}
 	if open := l.firstOpen(run.Date, isAtIt); open != nil {
@@ -45,7 +47,7 @@ func (all Standings) OfRun(uid uint64, command *orrerypb.Manual) *orrerypb.Stand
 			takesOver = false // a run for some members takes over only from a roll
 		}
 		replaces := len(command.Items) == 0 && l.State.Has(feature.RunsByHand) && isReplacedBy(open, run)
-		replaces = replaces || (policy == orrery.OverlapReplace && waitsForMember(open) && !takesOver)
+		replaces = replaces || (policy == job.OverlapReplace && waitsForMember(open) && !takesOver)
 		return &orrerypb.Standing{State: string(work.UnderWay), By: open.Id, TakesOver: takesOver, Replaces: replaces}
 	}
 	old := l.undoneFor(run)
@@ -99,14 +101,14 @@ func (all Standings) OfBooking(uid uint64, given *orrerypb.Values) (s *orrerypb.
 // repeatsDate returns the standing Done if a person has chosen the date of run, and the recent history has a success
 // for that date and the same values. Otherwise it returns nil.
 func (l *lookup) repeatsDate(run *txn.Execution) (s *orrerypb.Standing) {
-	left := pick.If(run.OwnDate, orrery.MaxFires, 0) // as many as one backfill adds
+	left := pick.If(run.OwnDate, schedule.MaxFires, 0) // as many as one backfill adds
 	l.KV.ScanDown(records.Runs.Of(l.job.Uid), "", func(key, _ string) bool {
 		if left == 0 {
 			return false
 		}
 		left--
 		x := load.Execution(l.KV, records.LastNumber(key))
-		if x.Outcome == uint32(orrery.OutcomeSucceeded) && work.KeyOf(x).Covers(work.KeyOf(run)) && l.Sees(x.Scope) {
+		if x.Outcome == uint32(execution.OutcomeSucceeded) && work.KeyOf(x).Covers(work.KeyOf(run)) && l.Sees(x.Scope) {
 			s = &orrerypb.Standing{State: string(work.Done), By: x.Id}
 		}
 		return s == nil
@@ -161,8 +163,8 @@ func (l *lookup) isRetrying(x *orrerypb.ExecutionRecord, run *txn.Execution) boo
 // waitsForMember reports whether an open execution starts once it finds a member. A manual execution counts only if it
 // has found none in time, since a script that starts a job twice in a row wants two runs.
 func waitsForMember(x *orrerypb.ExecutionRecord) bool {
-	hasItsTurn := x.Ready && orrery.CauseKind(x.Cause) != orrery.CauseManual
-	return !facts.HasSlots(x) && (hasItsTurn || orrery.Reason(x.Reason) == orrery.ReasonUnplaced)
+	hasItsTurn := x.Ready && execution.CauseKind(x.Cause) != execution.CauseManual
+	return !facts.HasSlots(x) && (hasItsTurn || execution.Reason(x.Reason) == execution.ReasonUnplaced)
 }
 
 // hasFailedSlot reports whether an open execution has got an automatic retry, or waits for one.

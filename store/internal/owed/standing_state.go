@@ -7,9 +7,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -88,7 +88,7 @@ func (l *lookup) followingElsewhere(x *orrerypb.ExecutionRecord) uint64 {
 	}
 	for _, later := range l.laterJobs() {
 		open := later.firstOpen(x.Date, func(open *orrerypb.ExecutionRecord) bool { return roots[open.Root] })
-		if open != nil && jobs.Followed(&later.def.Job) != "" {
+		if open != nil && job.Followed(&later.def.Job) != "" {
 			return open.Id
 		}
 	}
@@ -115,7 +115,7 @@ func (l *lookup) stateOfRepair(x *orrerypb.ExecutionRecord, names []string) (wor
 		return work.Done, 0
 	case repair.Outcome == 0:
 		return work.UnderWay, repair.Id
-	case repair.Outcome == uint32(orrery.OutcomeSucceeded):
+	case repair.Outcome == uint32(execution.OutcomeSucceeded):
 		return work.Done, repair.Id
 	}
 	state, by := l.stateOf(l.withDefinition(repair), names)
@@ -160,7 +160,7 @@ func (l *lookup) comingFromUpstream(x *orrerypb.ExecutionRecord) uint64 {
 func (l *lookup) recordOf(x *orrerypb.ExecutionRecord) *orrerypb.Undone {
 	if x.Owed {
 		for _, u := range owedBoots(l.KV, l.job, work.KeyOf(x)) {
-			if u.Execution == x.Id || (orrery.CauseKind(x.Cause) == orrery.CauseBoot && runsOnMemberOf(x, u)) {
+			if u.Execution == x.Id || (execution.CauseKind(x.Cause) == execution.CauseBoot && runsOnMemberOf(x, u)) {
 				return u
 			}
 		}

@@ -5,7 +5,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -20,7 +22,7 @@ import (
 // If they do not fit, next fails by itself, and nothing is noted.
 func (l *lookup) compareValues(s *orrerypb.Standing, old *txn.Execution, next *orrerypb.ExecutionRecord) {
 	after, err := values.Of(&l.def.Job, next)
-	if err == nil && old.Reason != string(orrery.ReasonParameters) {
+	if err == nil && old.Reason != string(execution.ReasonParameters) {
 		work.CompareValues(s, values.ForClients(old.Def, old.ExecutionRecord), values.Redact(after))
 	}
 }
@@ -38,7 +40,7 @@ func (l *lookup) laterLosses(old, retry *txn.Execution, command *orrerypb.Repair
 	for _, later := range after {
 		uid := later.job.Uid
 		hasRun := slices.Contains(tree.GetDecided(), uid) && !command.Redo
-		if hasRun || later.def.Record.UpdatedNs <= began || !l.Rights.May(orrery.RoleRun, later.job.Scope) {
+		if hasRun || later.def.Record.UpdatedNs <= began || !l.Rights.May(access.RoleRun, later.job.Scope) {
 			continue
 		}
 		former := later.versionAt(began)
@@ -77,7 +79,7 @@ func handedTo(later *defs.Definition, tree *orrerypb.TreeRecord, x *txn.Executio
 	all := map[string]string{}
 	maps.Copy(all, root.GetPlain())
 	for _, need := range later.Job.Needs {
-		if end := facts.ParentNamed(tree.GetEnded(), need.Job); end.GetOutcome() == uint32(orrery.OutcomeSucceeded) {
+		if end := facts.ParentNamed(tree.GetEnded(), need.Job); end.GetOutcome() == uint32(execution.OutcomeSucceeded) {
 			maps.Copy(all, end.Results)
 		}
 	}
@@ -94,9 +96,9 @@ func ownValues(def, other *defs.Definition, handed map[string]string) (own []*or
 		switch {
 		case isShared, p.Secret, p.From != "":
 		case isHanded:
-			own = append(own, &orrerypb.Value{Name: name, Value: text, Source: string(orrery.SourceRoot)})
+			own = append(own, &orrerypb.Value{Name: name, Value: text, Source: string(job.SourceRoot)})
 		case p.Default != nil:
-			own = append(own, &orrerypb.Value{Name: name, Value: *p.Default, Source: string(orrery.SourceDefault)})
+			own = append(own, &orrerypb.Value{Name: name, Value: *p.Default, Source: string(job.SourceDefault)})
 		}
 	}
 	return own

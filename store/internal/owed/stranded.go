@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -51,9 +51,9 @@ func StrandedBy(q txn.Query, name string, broken *orrerypb.ExecutionRecord) (all
 			if def.Record.CreatedNs > broken.ClosedNs || !needsSuccessOf(def, queue[0]) {
 				continue
 			}
-			notStranded := func(n orrery.Need) bool { _, stranded := joins[n.Job]; return !stranded }
+			notStranded := func(n job.Need) bool { _, stranded := joins[n.Job]; return !stranded }
 			joins[j.Name] = joins[queue[0]] ||
-				(len(broken.Parents) > 0 && def.Job.Join == orrery.JoinAll &&
+				(len(broken.Parents) > 0 && def.Job.Join == job.JoinAll &&
 					slices.ContainsFunc(def.Job.Needs, notStranded))
 			queue = append(queue, j.Name)
 			all = append(all, StrandedJob{j, joins[j.Name]})
@@ -64,8 +64,8 @@ func StrandedBy(q txn.Query, name string, broken *orrerypb.ExecutionRecord) (all
 
 // needsSuccessOf reports whether a definition has a need that a success of the job named parent satisfies.
 func needsSuccessOf(def *defs.Definition, parent string) bool {
-	return slices.ContainsFunc(def.Job.Needs, func(n orrery.Need) bool {
-		return n.Job == parent && n.On.Matches(orrery.OutcomeSucceeded)
+	return slices.ContainsFunc(def.Job.Needs, func(n job.Need) bool {
+		return n.Job == parent && n.On.Matches(execution.OutcomeSucceeded)
 	})
 }
 
@@ -128,7 +128,7 @@ func TrackEditedNeeds(tx *txn.Tx, j *txn.Job, former *defs.Definition) {
 	if former == nil || !tx.Has(feature.Owed) || former.Job.Disabled {
 		return
 	}
-	if !jobs.ChangesNeeds(&former.Job, &j.Def.Job, tx.WasRenamed) {
+	if !job.ChangesNeeds(&former.Job, &j.Def.Job, tx.WasRenamed) {
 		return
 	}
 	for _, upstream := range upstreamJobs(tx, former) {
@@ -147,8 +147,8 @@ func TrackEditedNeeds(tx *txn.Tx, j *txn.Job, former *defs.Definition) {
 
 // upstreamJobs returns the jobs whose successes lead, directly or through other jobs, to a run of def.
 func upstreamJobs(tx *txn.Tx, def *defs.Definition) []*txn.Job {
-	return txn.Upstream(def.Job.Needs, func(need orrery.Need) (*txn.Job, []orrery.Need) {
-		if !need.On.Matches(orrery.OutcomeSucceeded) {
+	return txn.Upstream(def.Job.Needs, func(need job.Need) (*txn.Job, []job.Need) {
+		if !need.On.Matches(execution.OutcomeSucceeded) {
 			return nil, nil
 		}
 		return tx.NeededJob(need)

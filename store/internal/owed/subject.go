@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 	"github.com/orrery-scheduler/orrery/store/internal/values"
@@ -68,7 +68,7 @@ func inputOfItem(x *txn.Execution, row *orrerypb.ItemRow) uint64 {
 }
 
 // digestOfValues returns a digest of the values for a job, without its list of items, or 0 if there are no others.
-func digestOfValues(job *orrery.Job, resolved orrery.Values) uint64 {
+func digestOfValues(job *job.Job, resolved job.Values) uint64 {
 	list, _, _ := strings.Cut(job.Each.From, ".")
 	var text []byte
 	for _, v := range resolved {

@@ -3,7 +3,7 @@ package owed
 import (
 	"cmp"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/work"
@@ -151,7 +151,7 @@ func doesWork(x *txn.Execution, u *orrerypb.Undone) bool {
 		return false
 	}
 	// Scheduled runs are compared by id, because a later run can have an earlier date after the time steps back.
-	isNextDue := orrery.CauseKind(x.Cause) == orrery.CauseScheduled && x.Id > u.Execution
+	isNextDue := execution.CauseKind(x.Cause) == execution.CauseScheduled && x.Id > u.Execution
 	return isNextDue || x.Date > u.Date || x.Date == 0
 }
 
@@ -176,5 +176,5 @@ func listsDate(tx *txn.Tx, j *txn.Job, date int32) bool {
 // LeavesDateOwed reports whether the success x must not count as its job's outcome for the date. That is so if x had
 // values of its own, such as one customer, while the date's regular work is undone.
 func LeavesDateOwed(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
-	return x.Outcome == uint32(orrery.OutcomeSucceeded) && x.Subject != 0 && tx.Has(feature.Work) && listsDate(tx, j, x.Date)
+	return x.Outcome == uint32(execution.OutcomeSucceeded) && x.Subject != 0 && tx.Has(feature.Work) && listsDate(tx, j, x.Date)
 }

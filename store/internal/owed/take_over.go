@@ -3,7 +3,7 @@ package owed
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/work"
@@ -40,7 +40,7 @@ func RetryingSameWork(tx *txn.Tx, x *txn.Execution) (all []*txn.Execution) {
 // ReplacedDueTime returns the latest execution for a due time that only waits for a member, and whose work the new
 // manual execution x does. It returns nil if there is none. As after a pause, one run makes up for one due time.
 func ReplacedDueTime(tx *txn.Tx, x *txn.Execution) (latest *txn.Execution) {
-	if tx.Job(x.Uid).Open < 2 || orrery.CauseKind(x.Cause) != orrery.CauseManual || !tx.Has(feature.RunsByHand) {
+	if tx.Job(x.Uid).Open < 2 || execution.CauseKind(x.Cause) != execution.CauseManual || !tx.Has(feature.RunsByHand) {
 		return nil
 	}
 	for _, id := range slices.Sorted(slices.Values(firstOpenIDs(tx.KV, x.Uid))) {
@@ -58,15 +58,15 @@ func ReplacedDueTime(tx *txn.Tx, x *txn.Execution) (latest *txn.Execution) {
 // StandsInFor reports whether x is a new manual execution, and old is a scheduled or chained one for the same work, which
 // has no member yet. If the overlap policy replaces old, x then owes that work as in [ReplacedDueTime].
 func StandsInFor(tx *txn.Tx, x, old *txn.Execution) bool {
-	isNewByHand := orrery.CauseKind(x.Cause) == orrery.CauseManual && x.CreatedNs == tx.At
-	isRegular := work.IsForDueTime(old.ExecutionRecord) || orrery.CauseKind(old.Cause) == orrery.CauseChain
+	isNewByHand := execution.CauseKind(x.Cause) == execution.CauseManual && x.CreatedNs == tx.At
+	isRegular := work.IsForDueTime(old.ExecutionRecord) || execution.CauseKind(old.Cause) == execution.CauseChain
 	return isNewByHand && isRegular && tx.Has(feature.RunsByHand) && mayStandIn(x, old.ExecutionRecord)
 }
 
 // DropsDueTime reports whether a due time is missed if x ends for a reason: x stands in for that due time, and a person
 // stops x before it has started. That person means only x, and may well expect the due time to run.
-func DropsDueTime(x *txn.Execution, reason orrery.Reason) bool {
-	isStopped := reason == orrery.ReasonUser || reason == orrery.ReasonRejected
+func DropsDueTime(x *txn.Execution, reason execution.Reason) bool {
+	isStopped := reason == execution.ReasonUser || reason == execution.ReasonRejected
 	return x.StandsIn && isStopped && !work.HasStarted(x.ExecutionRecord)
 }
 
@@ -105,7 +105,7 @@ func mayRetry(x *txn.Execution) bool {
 	if !facts.HasSlots(x.ExecutionRecord) {
 		return x.Repairs != 0 && !x.Redoes && !x.FollowUp
 	}
-	return x.Def.Job.Retry.Max > 0 && x.Cancelling == "" && orrery.CauseKind(x.Cause) != orrery.CauseBoot
+	return x.Def.Job.Retry.Max > 0 && x.Cancelling == "" && execution.CauseKind(x.Cause) != execution.CauseBoot
 }
 
 // doesSameWork reports whether x, which a person has asked for, does the work of the older execution old. If they have
@@ -125,12 +125,12 @@ func doesSameWork(tx *txn.Tx, x, old *txn.Execution) bool {
 // MeantToRepeat returns the manual executions that have not started, do the same work as x, and were created after an
 // attempt of x was lost at lostNs. The oldest comes first.
 func MeantToRepeat(tx *txn.Tx, x *txn.Execution, lostNs int64) (all []*txn.Execution) {
-	if orrery.CauseKind(x.Cause) == orrery.CauseBoot || !tx.Has(feature.TakenRetries) {
+	if execution.CauseKind(x.Cause) == execution.CauseBoot || !tx.Has(feature.TakenRetries) {
 		return nil
 	}
 	for _, id := range slices.Sorted(slices.Values(firstOpenIDs(tx.KV, x.Uid))) {
 		manual := tx.Execution(id)
-		isMeant := orrery.CauseKind(manual.Cause) == orrery.CauseManual && manual.CreatedNs > lostNs
+		isMeant := execution.CauseKind(manual.Cause) == execution.CauseManual && manual.CreatedNs > lostNs
 		if isMeant && !work.HasStarted(manual.ExecutionRecord) && doesSameWork(tx, manual, x) {
 			all = append(all, manual)
 		}
@@ -141,13 +141,13 @@ func MeantToRepeat(tx *txn.Tx, x *txn.Execution, lostNs int64) (all []*txn.Execu
 // YieldsRetry reports whether a slot of old has an automatic retry left, and gives it up for a new run of the same work.
 // A first attempt that a person has asked for keeps its retries: a script that starts a job twice wants two runs.
 func YieldsRetry(tx *txn.Tx, old *txn.Execution, slot *orrerypb.SlotRecord) bool {
-	hasRetry := slot.N > 0 && int(slot.N) <= old.Def.Job.Retry.Max && slot.State != uint32(orrery.StateClosed)
+	hasRetry := slot.N > 0 && int(slot.N) <= old.Def.Job.Retry.Max && slot.State != uint32(execution.StateClosed)
 	return hasRetry && (hasFailedBefore(slot) || !isAskedFor(tx, old))
 }
 
 // hasFailedBefore reports whether a slot has got a retry, or waits for one.
 func hasFailedBefore(slot *orrerypb.SlotRecord) bool {
-	isWaiting := slot.State == uint32(orrery.StateBackoff) || slot.State == uint32(orrery.StateQueued)
+	isWaiting := slot.State == uint32(execution.StateBackoff) || slot.State == uint32(execution.StateQueued)
 	return slot.N > 1 || (slot.N > 0 && isWaiting)
 }
 
@@ -155,7 +155,7 @@ func hasFailedBefore(slot *orrerypb.SlotRecord) bool {
 // such an execution ends after x, its success finds the undone record of x instead.
 func NoteTakenOver(tx *txn.Tx, x *txn.Execution) {
 	id := work.TakerOf(x.ExecutionRecord)
-	if id != 0 && ExecutionRecord(tx, id).GetOutcome() == uint32(orrery.OutcomeSucceeded) {
+	if id != 0 && ExecutionRecord(tx, id).GetOutcome() == uint32(execution.OutcomeSucceeded) {
 		x.DoneBy = id
 	}
 	if x.Progress == nil || facts.IsReopened(x.ExecutionRecord) || !tx.Has(feature.TakenRetries) {

@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -38,7 +39,7 @@ func Track(tx *txn.Tx, j *txn.Job, x *txn.Execution) (settled Settled) {
 	since := leftOutSince(tx, j, x)
 	settleMembers(tx, j, x)
 	noteByHand(tx, j, x)
-	if x.Outcome == uint32(orrery.OutcomeSucceeded) {
+	if x.Outcome == uint32(execution.OutcomeSucceeded) {
 		trackSuccess(tx, j, x, &settled)
 		trackAwayMembers(tx, j, x, since)
 		return settled
@@ -50,7 +51,7 @@ func Track(tx *txn.Tx, j *txn.Job, x *txn.Execution) (settled Settled) {
 		// The record from the execution's first end is gone: the work was done or dismissed meanwhile, or the record
 		// now names a newer run. The second end must not bring the record back.
 	case facts.IsFailure(x.Outcome) && retriesOtherWork(tx, j, x):
-	case facts.IsFailure(x.Outcome), isMiss(tx, x), isDropped(tx, j, x), DropsDueTime(x, orrery.Reason(x.Reason)):
+	case facts.IsFailure(x.Outcome), isMiss(tx, x), isDropped(tx, j, x), DropsDueTime(x, execution.Reason(x.Reason)):
 		mergeRecord(tx, j, newRecord(tx, j, x))
 	}
 	settled.Any = false // only a success is a recovery
@@ -59,8 +60,8 @@ func Track(tx *txn.Tx, j *txn.Job, x *txn.Execution) (settled Settled) {
 
 // isMiss reports whether an execution has ended without running its work, and counts as missed even if it is not owed.
 func isMiss(tx *txn.Tx, x *txn.Execution) bool {
-	isInDoubt := x.Reason == string(orrery.ReasonRestored) && tx.Has(feature.RestoredWork)
-	return x.Missed && (x.Outcome == uint32(orrery.OutcomeSkipped) || isInDoubt)
+	isInDoubt := x.Reason == string(execution.ReasonRestored) && tx.Has(feature.RestoredWork)
+	return x.Missed && (x.Outcome == uint32(execution.OutcomeSkipped) || isInDoubt)
 }
 
 // TrackSkippedDates adds an undone record for each date in a range of skipped due times, if its dates count. gap is
@@ -95,7 +96,7 @@ func IsDateSettled(tx *txn.Tx, j *txn.Job, date int32) bool {
 // hasSucceededOn reports whether a job's regular work for a date is known to be done: the date's latest outcome is a
 // success, and a run without a subject has succeeded for that date or a later one. Jobs remember only recent dates.
 func hasSucceededOn(j *orrerypb.JobState, date int32) bool {
-	return date <= j.DoneDate && facts.EndOn(j.Ends, orrery.Date(date)) == orrery.OutcomeSucceeded
+	return date <= j.DoneDate && facts.EndOn(j.Ends, schedule.Date(date)) == execution.OutcomeSucceeded
 }
 
 // newRecord builds the undone record for the work of an execution, without storing it. For work with a subject, the

@@ -6,11 +6,12 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/archive"
 	"github.com/orrery-scheduler/orrery/store/internal/audit"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
 	"github.com/orrery-scheduler/orrery/store/internal/concerns"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -29,15 +30,15 @@ func Answer(s *txn.State, req *orrerypb.Request) *orrerypb.Response {
 	r := &orrerypb.Response{Answer: &orrerypb.Answer{}, Index: s.Index}
 	var err error
 	s.KV.View(func(t *kv.Tx) {
-		var rights orrery.Rights
+		var rights access.Rights
 		if rights, err = s.Directory(t).Rights(req.GetAuthor(), 0); err == nil {
-			narrowed := rights.Narrow(orrery.Role(min(req.GetRole(), math.MaxUint8)), req.GetScope())
+			narrowed := rights.Narrow(access.Role(min(req.GetRole(), math.MaxUint8)), req.GetScope())
 			q := txn.Query{State: s, KV: t, Rights: narrowed, Former: catalog.FormerScopesOf(t, rights)}
 			err = dispatch(q, req, r)
 		}
 	})
 	if err != nil {
-		refused := &orrerypb.Answer{Code: string(orrery.CodeOf(err)), Text: err.Error()}
+		refused := &orrerypb.Answer{Code: string(check.CodeOf(err)), Text: err.Error()}
 		return &orrerypb.Response{Answer: refused, Index: s.Index}
 	}
 	return r
@@ -99,10 +100,10 @@ func dispatch(q txn.Query, req *orrerypb.Request, r *orrerypb.Response) error {
 		archive.List(q.KV, archive.Reader{Rights: q.Rights, Former: q.Former}, body.ListArchiveRows, r)
 		return nil
 	case *orrerypb.Request_ListTokens:
-		access.ListTokens(q.KV, q.Rights, body.ListTokens, r)
+		auth.ListTokens(q.KV, q.Rights, body.ListTokens, r)
 		return nil
 	case *orrerypb.Request_ListWorkers:
-		r.Workers = access.ListWorkers(q.KV, q.Rights, req.Author, body.ListWorkers.GetName())
+		r.Workers = auth.ListWorkers(q.KV, q.Rights, req.Author, body.ListWorkers.GetName())
 		return nil
 	case *orrerypb.Request_Trial:
 		r.Objections = edits.Trial(q, body.Trial, req.Author)
@@ -113,7 +114,7 @@ func dispatch(q txn.Query, req *orrerypb.Request, r *orrerypb.Response) error {
 		getStatus(q, body.Status, r)
 		return nil
 	default:
-		return orrery.Invalidf("read %s: the state only answers get_job, list_jobs, list_executions, "+
+		return check.Invalidf("read %s: the state only answers get_job, list_jobs, list_executions, "+
 			"get_execution, list_secrets, list_audit, stats and status", bodyName(req))
 	}
 }
@@ -133,7 +134,7 @@ func bodyName(req *orrerypb.Request) string {
 func recall(q txn.Query, request string, r *orrerypb.Response) error {
 	answer := requests.Succeeded(q.KV, request)
 	if answer == nil {
-		return orrery.Errorf(orrery.NotFound, "request %q is unknown, or failed", request)
+		return check.Errorf(check.NotFound, "request %q is unknown, or failed", request)
 	}
 	r.Answer = answer
 	return nil
@@ -179,5 +180,5 @@ func choose[T any](what, word string, choices []Choice[T]) (value T, err error) 
 			names = append(names, choice.Name)
 		}
 	}
-	return value, orrery.Invalidf("list: unknown %s %q, want one of %s", what, word, strings.Join(names, ", "))
+	return value, check.Invalidf("list: unknown %s %q, want one of %s", what, word, strings.Join(names, ", "))
 }

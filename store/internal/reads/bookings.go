@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
@@ -159,7 +159,7 @@ func listBackfills(q txn.Query, req *orrerypb.ListBackfillsRequest, r *orrerypb.
 		return true
 	})
 	if req.Id != 0 && len(r.Backfills) == 0 {
-		return orrery.Errorf(orrery.NotFound, "no backfill %d; the latest %d are kept", req.Id, limits.BackfillsKept)
+		return check.Errorf(check.NotFound, "no backfill %d; the latest %d are kept", req.Id, limits.BackfillsKept)
 	}
 	return nil
 }

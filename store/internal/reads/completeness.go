@@ -3,7 +3,7 @@ package reads
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
@@ -27,19 +27,19 @@ func completeSince(q txn.Query, req *orrerypb.ListExecutionsRequest) int64 {
 	if req.Outcome != 0 {
 		outcomes = []uint32{req.Outcome}
 	}
-	selects := func(some ...orrery.Outcome) bool {
+	selects := func(some ...execution.Outcome) bool {
 		return len(outcomes) == 0 ||
-			slices.ContainsFunc(some, func(o orrery.Outcome) bool { return slices.Contains(outcomes, uint32(o)) })
+			slices.ContainsFunc(some, func(o execution.Outcome) bool { return slices.Contains(outcomes, uint32(o)) })
 	}
-	onlyRepairs := slices.Equal(req.Causes, []uint32{uint32(orrery.CauseRepair) + 1})
+	onlyRepairs := slices.Equal(req.Causes, []uint32{uint32(execution.CauseRepair) + 1})
 	// Failures and repairs, other runs, and skips are kept for different times. The latest cut among the selected kinds
 	// decides.
 	cut := cutOf(q, req.Job)
 	since := cut.GetNotableNs()
-	if !onlyRepairs && selects(orrery.OutcomeSucceeded, orrery.OutcomeCancelled) {
+	if !onlyRepairs && selects(execution.OutcomeSucceeded, execution.OutcomeCancelled) {
 		since = max(since, cut.GetRunsNs())
 	}
-	if !onlyRepairs && !req.Real && selects(orrery.OutcomeSkipped) {
+	if !onlyRepairs && !req.Real && selects(execution.OutcomeSkipped) {
 		since = max(since, cut.GetSkipsNs())
 	}
 	if since <= req.FromNs {

@@ -7,8 +7,4 @@
 // A query may examine the whole state, so servers run it in steps and apply log entries in between. Each access to a
 // record counts towards the current step; a long loop over other data must count its work with [kv.Tx.Spend]. Lists
 // filter and sort the encoded records through package lazy, and decode only the page that they return.
-//
-// The package assigns these fields of ExecutionRecord, in stored records or in copies:
-//
-//	Values
 package reads

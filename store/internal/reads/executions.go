@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
@@ -177,7 +178,7 @@ func executionsWithIDs(q txn.Query, ids []uint64) eachExecution {
 
 // isSkipped reports whether an execution was closed without running, for example by its job's overlap policy.
 func isSkipped(x *lazy.Execution) bool {
-	return x.Number(field.ExecutionOutcome) == int64(orrery.OutcomeSkipped)
+	return x.Number(field.ExecutionOutcome) == int64(execution.OutcomeSkipped)
 }
 
 // ExecutionOrders lists the values of ListExecutionsRequest.sort with their sort keys; nil stands for the order by id.
@@ -200,11 +201,13 @@ var ExecutionOrders = []Choice[func(x *lazy.Execution) listing.SortKey]{
 // executionFilters returns the predicates that every list of executions applies: the reader's rights, the outcome and
 // the range of creation times. The error is Invalid.
 func executionFilters(q txn.Query, req *orrerypb.ListExecutionsRequest) ([]func(*lazy.Execution) bool, error) {
-	if req.Outcome > uint32(orrery.OutcomeSkipped) {
-		return nil, orrery.Invalidf("list: outcome %d, want 0 for any, or up to %d", req.Outcome, orrery.OutcomeSkipped)
+	if req.Outcome > uint32(execution.OutcomeSkipped) {
+		return nil, check.Invalidf(
+			"list: outcome %d, want 0 for any, or up to %d", req.Outcome, execution.OutcomeSkipped,
+		)
 	}
 	if req.ToNs != 0 && req.FromNs > req.ToNs {
-		return nil, orrery.Invalidf("list: from %d is after to %d", req.FromNs, req.ToNs)
+		return nil, check.Invalidf("list: from %d is after to %d", req.FromNs, req.ToNs)
 	}
 	var keep []func(*lazy.Execution) bool
 	if !q.SeesAll() {

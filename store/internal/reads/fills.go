@@ -4,12 +4,12 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/audit"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/limits"
@@ -42,15 +42,15 @@ const (
 // quotas lists each quota of the scopes that the reader sees, with how much of the quota is used at the instant at.
 func quotas(q txn.Query, at int64) (all []*orrerypb.Fill) {
 	for _, name := range slices.Sorted(maps.Keys(defs.DefinedScopes(q.State.Catalog).ByName())) {
-		for _, quota := range orrery.Quotas() {
+		for _, quota := range access.Quotas() {
 			limit, ok := q.State.Catalog.Scope(name).Quota(quota)
 			if !ok || !q.Sees(name) {
 				continue
 			}
 			used := q.State.QuotaUsed(q.KV, name, quota, at)
 			f := &orrerypb.Fill{Of: string(quota), Scope: name, Used: used, Limit: limit}
-			if quota == orrery.QuotaRuns {
-				f.Waiting = uint64(len(records.AllIDs(q.KV, records.Wants.Of(orrery.RunsResource(name)))))
+			if quota == access.QuotaRuns {
+				f.Waiting = uint64(len(records.AllIDs(q.KV, records.Wants.Of(access.RunsResource(name)))))
 			}
 			all = append(all, f)
 		}
@@ -64,8 +64,8 @@ func fullTables(q txn.Query) []*orrerypb.Fill {
 	s, t := q.State, q.KV
 	rows := func(space string) int64 { return int64(s.KV.Count(space)) }
 	all := slices.Concat(
-		refusing(q, TableTokens, rows(records.Tokens.Prefix), orrery.MaxTokens, func(scope string) teams.Fill {
-			return access.TokenFill(t, scope)
+		refusing(q, TableTokens, rows(records.Tokens.Prefix), access.MaxTokens, func(scope string) teams.Fill {
+			return auth.TokenFill(t, scope)
 		}),
 		refusing(q, TableSecrets, rows(records.Secrets.Prefix), secrets.MaxSecrets, func(scope string) teams.Fill {
 			return secrets.Fill(t, scope)
@@ -122,8 +122,8 @@ func fullTables(q txn.Query) []*orrerypb.Fill {
 		// Retention keeps the history just below its limit, so 99 % counts as full.
 		all = append(all, dropping(q, TableHistory, limits.HistoryTable, limit)...)
 	}
-	if q.SeesAll() && rows(records.Tokens.Prefix) >= orrery.MaxLogins && access.CountLogins(t) >= orrery.MaxLogins {
-		all = append(all, &orrerypb.Fill{Of: TableLogins, Used: orrery.MaxLogins, Limit: orrery.MaxLogins})
+	if q.SeesAll() && rows(records.Tokens.Prefix) >= access.MaxLogins && auth.CountLogins(t) >= access.MaxLogins {
+		all = append(all, &orrerypb.Fill{Of: TableLogins, Used: access.MaxLogins, Limit: access.MaxLogins})
 	}
 	return all
 }

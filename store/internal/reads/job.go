@@ -3,7 +3,7 @@ package reads
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
@@ -87,7 +87,7 @@ func viewOf(j *lazy.Job) *orrerypb.JobView {
 // or downstream, nearest first. Each definition is reduced by [chainRecord].
 func getChain(q txn.Query, req *orrerypb.ChainRequest, r *orrerypb.Response) error {
 	if req.Limit == 0 || req.Limit > txn.MaxLinked {
-		return orrery.Invalidf("chain: limit %d, want 1 to %d", req.Limit, txn.MaxLinked)
+		return check.Invalidf("chain: limit %d, want 1 to %d", req.Limit, txn.MaxLinked)
 	}
 	uid, ok := q.VisibleUID(req.Name)
 	if !ok {

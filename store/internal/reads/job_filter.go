@@ -6,7 +6,9 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/dues"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
@@ -27,15 +29,15 @@ const (
 
 // JobStatuses lists the values of ListJobsRequest.status, most of which come from Dkron. Each selects the jobs whose
 // last run had one of the given outcomes; nil means that the status does not test the outcome. Only a job with
-// [orrery.CompatDkron] can be partially failed, and it then matches no outcome.
-var JobStatuses = []Choice[[]orrery.Outcome]{
+// [schedule.CompatDkron] can be partially failed, and it then matches no outcome.
+var JobStatuses = []Choice[[]execution.Outcome]{
 	{"", nil},
-	{"success", []orrery.Outcome{orrery.OutcomeSucceeded}},
-	{StatusFailed, []orrery.Outcome{orrery.OutcomeFailed, orrery.OutcomeLost}},
+	{"success", []execution.Outcome{execution.OutcomeSucceeded}},
+	{StatusFailed, []execution.Outcome{execution.OutcomeFailed, execution.OutcomeLost}},
 	{statusPartly, nil},
 	{statusRunning, nil},
-	{"cancelled", []orrery.Outcome{orrery.OutcomeCancelled}}, // not in Dkron
-	{"untriggered", []orrery.Outcome{orrery.OutcomeNone}},
+	{"cancelled", []execution.Outcome{execution.OutcomeCancelled}}, // not in Dkron
+	{"untriggered", []execution.Outcome{execution.OutcomeNone}},
 	{StatusUnplaced, nil},  // not in Dkron
 	{StatusEarly, nil},     // not in Dkron
 	{StatusAttention, nil}, // not in Dkron
@@ -61,7 +63,7 @@ func jobFilters(req *orrerypb.ListJobsRequest) (keep []func(*lazy.Job) bool, err
 			return (j.Number(field.StateDisabled) != 0) == (req.Disabled == OnlyDisabled)
 		})
 	default:
-		return nil, orrery.Invalidf("list: disabled %d, want 0 for any, %d for disabled or %d for enabled jobs",
+		return nil, check.Invalidf("list: disabled %d, want 0 for any, %d for disabled or %d for enabled jobs",
 			req.Disabled, OnlyDisabled, OnlyEnabled)
 	}
 	switch req.Status {
@@ -84,7 +86,7 @@ func jobFilters(req *orrerypb.ListJobsRequest) (keep []func(*lazy.Job) bool, err
 	}
 	if outcomes != nil {
 		keep = append(keep, func(j *lazy.Job) bool {
-			return !partiallyFailed(j) && slices.Contains(outcomes, orrery.Outcome(j.Number(field.StateLastOutcome)))
+			return !partiallyFailed(j) && slices.Contains(outcomes, execution.Outcome(j.Number(field.StateLastOutcome)))
 		})
 	}
 	if req.Query != "" {
@@ -167,10 +169,10 @@ func (s jobSearch) matches(j *lazy.Job) bool {
 // inCommand reports whether a job's command line contains the text. With masked, possible secrets are hidden first.
 func (s jobSearch) inCommand(j *lazy.Job, masked bool) bool {
 	j.Query.KV.Spend(kv.WorkOfDecoding(j.Definition))
-	return containsFold(orrery.CommandLine(j.Text(field.JobExecutor), func(name string) string {
+	return containsFold(option.CommandLine(j.Text(field.JobExecutor), func(name string) string {
 		value, _ := peek.Entry(j.Job(), field.JobOptions, name)
 		if masked {
-			return orrery.OptionForReaders(name, value)
+			return option.ForReaders(name, value)
 		}
 		return value
 	}), s.text)

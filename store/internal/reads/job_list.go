@@ -6,7 +6,7 @@ import (
 	"github.com/tidwall/btree"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/cache"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
@@ -29,7 +29,7 @@ func listJobs(q txn.Query, req *orrerypb.ListJobsRequest, r *orrerypb.Response) 
 		return err
 	}
 	if req.After != "" && (key != nil || req.Descending) {
-		return orrery.Invalidf("list: after %q requires ascending order by name", req.After)
+		return check.Invalidf("list: after %q requires ascending order by name", req.After)
 	}
 	view := pick.If(req.Brief, (*lazy.Job).Brief, viewOf)
 	l := listing.List[*lazy.Job]{

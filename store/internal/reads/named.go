@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -35,11 +35,11 @@ func listNamed(q txn.Query, req *orrerypb.ListNamedRequest, r *orrerypb.Response
 	refs := slices.DeleteFunc(defs.Refs(named, req.Kind), hides)
 	switch _, known := limits.MaxNamed[req.Kind]; {
 	case !known && (req.Kind != "" || req.Name != ""):
-		return orrery.Invalidf("list: unknown kind %q, want calendar, pause, resource or scope", req.Kind)
+		return check.Invalidf("list: unknown kind %q, want calendar, pause, resource or scope", req.Kind)
 	case req.Name != "":
 		refs = []string{defs.RefOf(req.Kind, req.Name)}
 		if hides(refs[0]) {
-			return orrery.Errorf(orrery.NotFound, "no %s %q", req.Kind, req.Name)
+			return check.Errorf(check.NotFound, "no %s %q", req.Kind, req.Name)
 		}
 	}
 	r.Total, r.Revision = uint64(len(refs)), named.Revision()

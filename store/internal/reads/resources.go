@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
@@ -27,7 +30,7 @@ const MaxResourcesAsked = 100
 // resource that the reader may not see is returned with only its name.
 func resourceUse(q txn.Query, req *orrerypb.ResourceUseRequest, r *orrerypb.Response) error {
 	if len(req.Names) > MaxResourcesAsked {
-		return orrery.Invalidf("use of %d resources: at most %d can be asked for at once",
+		return check.Invalidf("use of %d resources: at most %d can be asked for at once",
 			len(req.Names), MaxResourcesAsked)
 	}
 	for _, name := range req.Names {
@@ -65,7 +68,7 @@ func resourceUse(q txn.Query, req *orrerypb.ResourceUseRequest, r *orrerypb.Resp
 
 // hidesResource reports whether a resource belongs to a scope that the reader may not see.
 func hidesResource(q txn.Query, name string) bool {
-	scope, isQuota := orrery.ScopeOfRuns(name)
+	scope, isQuota := access.ScopeOfRuns(name)
 	if !isQuota {
 		scope = defs.Current(q.State.Catalog, defs.RefOf(wire.KindResource, name)).GetNamed().GetScope()
 	}
@@ -81,7 +84,7 @@ func resourceUser(q txn.Query, key, amount string) *orrerypb.ResourceUser {
 	}
 	user := &orrerypb.ResourceUser{Execution: x.Id, Job: x.JobName, Amount: int64(records.ParseNumber(amount))}
 	for _, slot := range x.Slots {
-		if slot.State == uint32(orrery.StateRunning) {
+		if slot.State == uint32(execution.StateRunning) {
 			user.Members = append(user.Members, slot.Member)
 		}
 	}
@@ -125,7 +128,7 @@ func slotUse(q txn.Query, members []string) *orrerypb.ResourceUse {
 			return true
 		}
 		total += cost
-		user := &orrerypb.ResourceUser{Job: answers.ForeignJob(x.Scope), Amount: cost / jobs.ProcessCost}
+		user := &orrerypb.ResourceUser{Job: answers.ForeignJob(x.Scope), Amount: cost / job.ProcessCost}
 		if q.Sees(x.Scope) {
 			user.Job = x.JobName
 			user.Execution = x.Id
@@ -140,22 +143,22 @@ func slotUse(q txn.Query, members []string) *orrerypb.ResourceUse {
 	})
 	slices.SortStableFunc(holders, func(a, b *orrerypb.ResourceUser) int { return cmp.Compare(b.Amount, a.Amount) })
 	use := &orrerypb.ResourceUse{
-		Name:    orrery.ResourceSlots,
-		Used:    total / jobs.ProcessCost,
+		Name:    placement.ResourceSlots,
+		Used:    total / job.ProcessCost,
 		Holders: holders[:min(len(holders), catalog.JobsShown)],
 		Holding: uint64(len(holders)),
 	}
 	if held := byHost[largest]; largest != "" && 2*held > total {
 		use.Host = largest
-		use.HostUsed = held / jobs.ProcessCost
+		use.HostUsed = held / job.ProcessCost
 	}
 	return use
 }
 
 // calledHost returns the host that an execution calls, or "" if it makes no call.
 func calledHost(q txn.Query, x *orrerypb.ExecutionRecord) string {
-	job := &q.State.Definition(q.KV, x.Uid, x.JobVersion).Job
-	return jobs.HolderOf(job, func() (orrery.Values, error) { return values.Of(job, x) }).Host
+	j := &q.State.Definition(q.KV, x.Uid, x.JobVersion).Job
+	return job.HolderOf(j, func() (job.Values, error) { return values.Of(j, x) }).Host
 }
 
 // heldCost returns how much capacity the running attempts of an execution use on the given members; [jobs.ProcessCost]
@@ -163,13 +166,13 @@ func calledHost(q txn.Query, x *orrerypb.ExecutionRecord) string {
 func heldCost(q txn.Query, x *orrerypb.ExecutionRecord, members map[string]bool) int64 {
 	var running int64
 	for _, slot := range x.Slots {
-		if slot.State == uint32(orrery.StateRunning) && members[slot.Member] && !x.Elsewhere {
+		if slot.State == uint32(execution.StateRunning) && members[slot.Member] && !x.Elsewhere {
 			running++
 		}
 	}
 	if running == 0 {
 		return 0
 	}
-	job := &q.State.Definition(q.KV, x.Uid, x.JobVersion).Job
-	return running * int64(jobs.Cost(job))
+	j := &q.State.Definition(q.KV, x.Uid, x.JobVersion).Job
+	return running * int64(job.Cost(j))
 }

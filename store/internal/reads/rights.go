@@ -3,7 +3,7 @@ package reads
 import (
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/index"
@@ -19,7 +19,7 @@ func Hides(s *txn.State, author *orrerypb.Author, scope string) (hides bool) {
 	if author.GetWay() != "" {
 		s.KV.View(func(t *kv.Tx) {
 			rights, _ := s.Directory(t).Rights(author, 0)
-			hides = !rights.May(orrery.RolePing, scope)
+			hides = !rights.May(access.RolePing, scope)
 		})
 	}
 	return hides
@@ -27,10 +27,10 @@ func Hides(s *txn.State, author *orrerypb.Author, scope string) (hides bool) {
 
 // ShowsEvent reports whether a reader with the given rights may see an event. The reader needs the role read in the
 // event's scope, except for events about the cluster that cannot name a job, which everyone may see.
-func ShowsEvent(rights orrery.Rights, e *orrerypb.Event) bool {
+func ShowsEvent(rights access.Rights, e *orrerypb.Event) bool {
 	mayNameJobs := e.Job != "" || e.Kind == event.PausePut ||
 		e.Kind == event.PauseDeleted || e.Kind == event.CommandPanicked
-	return rights.May(orrery.RoleRead, e.Scope) || (e.Scope == "" && !mayNameJobs)
+	return rights.May(access.RoleRead, e.Scope) || (e.Scope == "" && !mayNameJobs)
 }
 
 // visibleJobs returns an iterator like each that skips the jobs which the reader may not see.
@@ -48,7 +48,7 @@ func countJobs(q txn.Query) (n int) {
 	if q.SeesAll() {
 		return q.State.KV.Count(records.Names.Prefix)
 	}
-	for _, scope := range q.Rights.Where(orrery.RoleRead) {
+	for _, scope := range q.Rights.Where(access.RoleRead) {
 		n += q.State.JobIndex.JobsInScope(scope)
 	}
 	return n

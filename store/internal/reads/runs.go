@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
@@ -22,7 +23,7 @@ const MaxRuns = 5000
 // from the reader.
 func listRuns(q txn.Query, req *orrerypb.ListRunsRequest, r *orrerypb.Response) error {
 	if wanted := len(req.Uids) * int(max(req.Latest, 1)); wanted > MaxRuns {
-		return orrery.Invalidf("list: the latest %d runs of %d jobs, want at most %d in all",
+		return check.Invalidf("list: the latest %d runs of %d jobs, want at most %d in all",
 			req.Latest, len(req.Uids), MaxRuns)
 	}
 	for _, uid := range req.Uids {
@@ -69,7 +70,7 @@ func runsOfJob(j *lazy.Job, latest int) *orrerypb.JobRuns {
 // countOpen counts an open execution in all, as waiting or as running. For a running execution it also adds a summary,
 // and counts the unstarted items and the pending retries.
 func countOpen(x *lazy.Execution, all *orrerypb.JobRuns) {
-	if orrery.State(peek.Number(x.Stored(), field.ExecutionState)) == orrery.StateQueued {
+	if execution.State(peek.Number(x.Stored(), field.ExecutionState)) == execution.StateQueued {
 		all.Waiting++
 		return
 	}
@@ -85,7 +86,7 @@ func countOpen(x *lazy.Execution, all *orrerypb.JobRuns) {
 	all.Retries += uint64(record.Progress.GetBackoff())
 	for _, slot := range record.Slots {
 		switch {
-		case slot.State != uint32(orrery.StateBackoff):
+		case slot.State != uint32(execution.StateBackoff):
 		case slot.N == 0:
 			all.UnstartedItems++
 		default:

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -39,7 +39,7 @@ const maxScheduleGroups = 100_000
 // each group. If there are too many groups, it sets r.Cut and returns none.
 func listSchedules(q txn.Query, req *orrerypb.SchedulesRequest, r *orrerypb.Response) error {
 	if _, err := path.Match(req.Job, ""); err != nil {
-		return orrery.Invalidf("schedules: job %q, want a name, in which * and ? are wildcards", req.Job)
+		return check.Invalidf("schedules: job %q, want a name, in which * and ? are wildcards", req.Job)
 	}
 	g, search := newGrouping(q, max(1, int(req.Names))), newJobSearch(req.Search, req.Masked)
 	visibleJobs(q, jobsByUID(q))(false, func(j *lazy.Job) bool {
@@ -71,7 +71,7 @@ func matchesName(pattern, name string) bool {
 // grouping sorts jobs into groups with the same due times and the same pauses.
 type grouping struct {
 	txn.Query
-	config   orrery.ClusterConfig
+	config   job.ClusterConfig
 	names    int             // how many job names to list for each group
 	paused   map[string]bool // the job names that pauses list literally
 	patterns []string        // the job names with wildcards that pauses list
@@ -220,11 +220,11 @@ func (g *grouping) show(group *scheduleGroup) *orrerypb.ScheduleGroup {
 
 // timingRecord returns the parts of a job's record that determine its due times.
 func (g *grouping) timingRecord(row cache.JobRow) *orrerypb.JobRecord {
-	job, record := peek.Bytes(row.Definition, field.RecordJob), &orrerypb.JobRecord{Job: new(orrerypb.Job)}
-	records.Decode(peek.Only(job, cache.TimingFields), record.Job)
-	record.Job.Name = peek.Bytes(job, field.JobName)
+	name, record := peek.Bytes(row.Definition, field.RecordJob), &orrerypb.JobRecord{Job: new(orrerypb.Job)}
+	records.Decode(peek.Only(name, cache.TimingFields), record.Job)
+	record.Job.Name = peek.Bytes(name, field.JobName)
 	record.CreatedNs = int64(peek.Number(row.Definition, field.RecordCreated))
-	if cache.HasForDate(row) && jobs.CountsWorkingDates(wire.ToJob(record.Job)) {
+	if cache.HasForDate(row) && job.CountsWorkingDates(wire.ToJob(record.Job)) {
 		whole := new(orrerypb.JobRecord)
 		records.Decode(row.Definition, whole)
 		record.Job.Rules = uint32(g.State.RulesOf(whole))

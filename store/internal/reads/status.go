@@ -6,7 +6,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
@@ -160,9 +161,9 @@ func dailyStats(q txn.Query, req *orrerypb.StatsRequest, r *orrerypb.Response) e
 	limit := int(req.Days)
 	switch {
 	case !q.SeesAll():
-		return q.Rights.Check(orrery.RoleRead, orrery.AllScopes)
+		return q.Rights.Check(access.RoleRead, access.AllScopes)
 	case req.Days > txn.DaysKept:
-		return orrery.Invalidf("stats: %d days, want at most %d, or 0 for all that are kept", req.Days, txn.DaysKept)
+		return check.Invalidf("stats: %d days, want at most %d, or 0 for all that are kept", req.Days, txn.DaysKept)
 	case limit == 0:
 		limit = txn.DaysKept
 	}

@@ -6,7 +6,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -36,13 +38,13 @@ func refuseArchived(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) *orr
 		return nil
 	}
 	refuse := func(why string, args ...any) *orrerypb.Answer {
-		return apply.Refuse(orrery.Conflict, "execution %d is only in the archive, "+why, append([]any{x.Id}, args...)...)
+		return apply.Refuse(check.Conflict, "execution %d is only in the archive, "+why, append([]any{x.Id}, args...)...)
 	}
 	j, key := tx.Job(x.Uid), facts.BookingKeyOf(x.ExecutionRecord)
 	b, repair := load.Booking(tx.KV, x.Uid, key), repairOf(tx, x)
 	isHandedOn := len(load.ChildIDs(tx.KV, j.Name)) > 0
 	switch {
-	case command.Redo, len(command.Items) > 0, x.Outcome == uint32(orrery.OutcomeSucceeded):
+	case command.Redo, len(command.Items) > 0, x.Outcome == uint32(execution.OutcomeSucceeded):
 		return refuse("so it can only be repaired as a whole, and if it has not succeeded; use orrery job run %s", j.Name)
 	case repair != 0:
 		return refuse("and was already repaired by execution %d", repair)
@@ -85,10 +87,10 @@ func lacksSecrets(x *txn.Execution, command *orrerypb.Repair) bool {
 
 // takesLostValues reports whether the job j takes anything from the parents of x that the archive does not keep.
 func takesLostValues(j *txn.Job, x *txn.Execution) bool {
-	job := j.Def.Job
+	def := j.Def.Job
 	return slices.ContainsFunc(x.Parents, func(p *orrerypb.Parent) bool {
-		return p.Several || orrery.TakesList(job, p.Job) || orrery.TakesResult(job, p.Job, "output") ||
-			len(job.SecretResults(p.Job)) > 0
+		return p.Several || job.TakesList(def, p.Job) || job.TakesResult(def, p.Job, "output") ||
+			len(def.SecretResults(p.Job)) > 0
 	})
 }
 

@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -24,17 +27,17 @@ import (
 
 // maxBackfillRepairs is how many executions one backfill may repair: two for each due time of the largest possible
 // backfill.
-const maxBackfillRepairs = 2 * orrery.MaxFires
+const maxBackfillRepairs = 2 * schedule.MaxFires
 
 // ValidateForBackfill checks the ids of the executions that a backfill is asked to repair, without reading the state.
 // It returns an error with code Invalid if there are too many ids, or if an id is listed twice.
 func ValidateForBackfill(ids []uint64) error {
 	if len(ids) > maxBackfillRepairs {
-		return orrery.Invalidf("backfill: %d executions need a repair, and at most %d are accepted; retry some first",
+		return check.Invalidf("backfill: %d executions need a repair, and at most %d are accepted; retry some first",
 			len(ids), maxBackfillRepairs)
 	}
 	if len(slices.Compact(slices.Sorted(slices.Values(ids)))) < len(ids) {
-		return orrery.Invalidf("backfill: an execution to repair is listed twice")
+		return check.Invalidf("backfill: an execution to repair is listed twice")
 	}
 	return nil
 }
@@ -52,15 +55,15 @@ func PermitForBackfill(tx *txn.Tx, ids []uint64) (err error) {
 // execution that can be retried now. In that case it returns nil. With finishes, no repair may repeat work.
 func RefuseForBackfill(tx *txn.Tx, ids []uint64, finishes bool) *orrerypb.Answer {
 	if err := ValidateForBackfill(ids); err != nil {
-		return apply.Refuse(orrery.Invalid, "%v", err)
+		return apply.Refuse(check.Invalid, "%v", err)
 	}
 	for _, id := range ids {
 		x := tx.Execution(id)
 		if refused := refuseRepair(tx, x, &orrerypb.Repair{Execution: id}); refused != nil {
 			return refused
 		}
-		if x.Outcome == uint32(orrery.OutcomeSucceeded) {
-			return apply.Refuse(orrery.Conflict, "execution %d has succeeded", id)
+		if x.Outcome == uint32(execution.OutcomeSucceeded) {
+			return apply.Refuse(check.Conflict, "execution %d has succeeded", id)
 		}
 		if !finishes {
 			continue
@@ -115,7 +118,7 @@ func dismissReplaced(tx *txn.Tx, old *txn.Execution) {
 		return
 	}
 	command := &orrerypb.Dismiss{Job: tx.Job(old.Uid).Name, Execution: old.Id}
-	if tx.CheckRoleOnJob(orrery.RoleRun, command.Job) == nil {
+	if tx.CheckRoleOnJob(access.RoleRun, command.Job) == nil {
 		dismiss(tx, command) // it refuses, and changes nothing, if the work is done or under way by now
 	}
 }

@@ -3,7 +3,9 @@ package repairs
 import (
 	"cmp"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
@@ -22,29 +24,29 @@ import (
 func LastRunOfBooking(tx *txn.Tx, command *orrerypb.Repair) (*txn.Execution, *orrerypb.Answer) {
 	j := tx.JobNamed(command.Job)
 	if j == nil {
-		return nil, apply.Refuse(orrery.NotFound, "no job %q", command.Job)
+		return nil, apply.Refuse(check.NotFound, "no job %q", command.Job)
 	}
 	key, b := command.Booking, load.Booking(tx.KV, j.Uid, command.Booking)
 	switch {
 	case b == nil:
-		return nil, apply.Refuse(orrery.NotFound, "%v", answers.NoBooking(j.Name, key))
+		return nil, apply.Refuse(check.NotFound, "%v", answers.NoBooking(j.Name, key))
 	case b.Held && tx.Has(feature.RestoredWork) && tx.Execution(b.Continues) != nil:
 		return tx.Execution(b.Continues), nil
 	case b.Held:
-		return nil, apply.Refuse(orrery.Conflict, "booking %q is held by a restore; release it to run it", key)
+		return nil, apply.Refuse(check.Conflict, "booking %q is held by a restore; release it to run it", key)
 	case bookings.IsWaiting(b):
-		return nil, apply.Refuse(orrery.Conflict, "booking %q has not run yet", key)
+		return nil, apply.Refuse(check.Conflict, "booking %q has not run yet", key)
 	case b.Execution == 0:
-		return nil, apply.Refuse(orrery.Conflict, "booking %q was cancelled before it ran, and its values are gone",
+		return nil, apply.Refuse(check.Conflict, "booking %q was cancelled before it ran, and its values are gone",
 			key)
-	case b.Outcome == uint32(orrery.OutcomeSucceeded):
-		return nil, apply.Refuse(orrery.Conflict, "booking %q has succeeded, as execution %d", key, b.Execution)
+	case b.Outcome == uint32(execution.OutcomeSucceeded):
+		return nil, apply.Refuse(check.Conflict, "booking %q has succeeded, as execution %d", key, b.Execution)
 	}
 	if x := bookings.LatestRun(tx, j, key, b); x != nil {
 		return x, nil
 	}
 	if b.DueNs == 0 && command.Values == nil && len(j.Def.Job.Params) > 0 {
-		return nil, apply.Refuse(orrery.Conflict,
+		return nil, apply.Refuse(check.Conflict,
 			"booking %q: its values were not kept, and execution %d has left the history; give them again",
 			key, b.Execution)
 	}
@@ -63,7 +65,7 @@ func LastRunOfBooking(tx *txn.Tx, command *orrerypb.Repair) (*txn.Execution, *or
 // itself refuses.
 func checkRoleOnLastRun(tx *txn.Tx, command *orrerypb.Repair) error {
 	if x, _ := LastRunOfBooking(tx, command); x != nil {
-		return tx.Rights.Check(orrery.RoleRun, catalog.OwningScope(tx, x))
+		return tx.Rights.Check(access.RoleRun, catalog.OwningScope(tx, x))
 	}
 	return nil
 }
@@ -71,9 +73,9 @@ func checkRoleOnLastRun(tx *txn.Tx, command *orrerypb.Repair) error {
 // succeededBeforeRestore reports whether a restore has cancelled x although the booking of x records a success. The
 // work was done and only the execution's end was lost, so a retry would do the work twice.
 func succeededBeforeRestore(tx *txn.Tx, x *txn.Execution) bool {
-	if x.Reason != string(orrery.ReasonRestored) || !tx.Has(feature.Restores) {
+	if x.Reason != string(execution.ReasonRestored) || !tx.Has(feature.Restores) {
 		return false
 	}
 	_, b := bookings.OfRun(tx, x)
-	return b.GetOutcome() == uint32(orrery.OutcomeSucceeded)
+	return b.GetOutcome() == uint32(execution.OutcomeSucceeded)
 }

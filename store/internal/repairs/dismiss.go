@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
@@ -24,13 +26,13 @@ import (
 var dismissCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Dismiss]{
 	Since: feature.Owed,
 	Permit: func(tx *txn.Tx, command *orrerypb.Dismiss) error {
-		return tx.CheckRoleOnJob(orrery.RoleRun, command.Job)
+		return tx.CheckRoleOnJob(access.RoleRun, command.Job)
 	},
 	Apply: dismiss,
 	Audit: func(_ *txn.Tx, command *orrerypb.Dismiss, answer *orrerypb.Answer) *orrerypb.AuditRecord {
 		about := command.Note
 		if command.Date != 0 {
-			about = strings.TrimSuffix(orrery.Date(command.Date).String()+": "+about, ": ")
+			about = strings.TrimSuffix(schedule.Date(command.Date).String()+": "+about, ": ")
 		}
 		return &orrerypb.AuditRecord{
 			Action:    attention.ActionDismiss,
@@ -62,12 +64,12 @@ func dismiss(tx *txn.Tx, command *orrerypb.Dismiss) *orrerypb.Answer {
 	}
 	d := dismissalOf(tx, j, command)
 	if len(d.undone)+len(d.bookings) == 0 && !d.late && !d.dropped {
-		return apply.Refuse(orrery.Conflict,
+		return apply.Refuse(check.Conflict,
 			"job %q has no such undone work; it may be done or dismissed already. If it is stranded, dismiss the job that has failed",
 			j.Name)
 	}
 	if repair := openRepairOf(tx, j, d.undone); repair != nil {
-		return apply.Refuse(orrery.Conflict,
+		return apply.Refuse(check.Conflict,
 			"execution %d is retrying the work of execution %d; wait for it, or cancel it first",
 			repair.Id, repair.Repairs)
 	}
@@ -173,7 +175,7 @@ func openRepairOf(tx *txn.Tx, j *txn.Job, undone []*orrerypb.Undone) *txn.Execut
 // stranded job for which the author lacks the role run is not dismissed, and gets its own record of undone work.
 func dismissUndone(tx *txn.Tx, j *txn.Job, u *orrerypb.Undone) {
 	owed.RemoveUndone(tx, j, owed.WorkKeyOf(u))
-	owed.HandOn(tx, j, u, func(s owed.StrandedJob) bool { return !tx.Rights.May(orrery.RoleRun, s.Job.Scope) })
+	owed.HandOn(tx, j, u, func(s owed.StrandedJob) bool { return !tx.Rights.May(access.RoleRun, s.Job.Scope) })
 	if x := tx.Execution(u.Execution); x != nil {
 		x.Dismissed = true
 		tx.SaveExecution(x)

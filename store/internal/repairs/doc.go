@@ -19,9 +19,4 @@
 //
 // Begin with the functions repair and dismiss, which apply the two [Commands]. [StartInBackfill] creates repairs as
 // part of a backfill.
-//
-// The package assigns these fields of ExecutionRecord, in stored records or in copies:
-//
-//	ByMember Carried Chosen Dismissed DoneElsewhere Given Marked Members Outputs
-//	RanOn RepairedBy Rerun Results SealedResults SharedGiven
 package repairs

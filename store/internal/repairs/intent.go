@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -37,7 +37,7 @@ func refuseIntent(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) *orrer
 	standing := owed.NewStandings(query(tx)).OfRetry(x.ExecutionRecord, command)
 	request := work.Request{Way: work.Retry, Intent: work.Intent(command.Intent), Confirmed: command.Confirmed}
 	if err := work.Decide(standing, request); err != nil {
-		return apply.Refuse(orrery.Conflict, "%v", err)
+		return apply.Refuse(check.Conflict, "%v", err)
 	}
 	return nil
 }

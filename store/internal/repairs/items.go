@@ -3,9 +3,11 @@ package repairs
 import (
 	"cmp"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -54,7 +56,7 @@ func repairItems(tx *txn.Tx, old *txn.Execution, command *orrerypb.Repair) *orre
 func latestRepair(tx *txn.Tx, x *txn.Execution) *txn.Execution {
 	for x != nil {
 		next := tx.Execution(x.RepairedBy)
-		if next == nil || next.Repairs != x.Id || !tx.Rights.May(orrery.RoleRun, next.Scope) {
+		if next == nil || next.Repairs != x.Id || !tx.Rights.May(access.RoleRun, next.Scope) {
 			break
 		}
 		x = next
@@ -68,22 +70,22 @@ func chooseRows(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) ([]*orre
 	if !items.HasRows(x.ExecutionRecord) {
 		return nil, runs.RefuseWithoutItems(x)
 	}
-	if !jobs.FansOutOver(&tx.Job(x.Uid).Def.Job, items.IsRoll(x.ExecutionRecord)) {
-		return nil, apply.Refuse(orrery.Conflict, "job %q no longer fans out as in execution %d; repair all of that",
+	if !job.FansOutOver(&tx.Job(x.Uid).Def.Job, items.IsRoll(x.ExecutionRecord)) {
+		return nil, apply.Refuse(check.Conflict, "job %q no longer fans out as in execution %d; repair all of that",
 			x.JobName, x.Id)
 	}
 	rows, err := items.FindAll(items.CurrentRows(x.ExecutionRecord), command.Items)
 	if err != nil {
-		return nil, apply.Refuse(orrery.CodeOf(err), "execution %d: %v", x.Id, err)
+		return nil, apply.Refuse(check.CodeOf(err), "execution %d: %v", x.Id, err)
 	}
 	if settled := items.Filter(rows, items.State.Settled); len(settled) > 0 {
-		return nil, apply.Refuse(orrery.Conflict,
+		return nil, apply.Refuse(check.Conflict,
 			"item %.100q of execution %d needs no repair (%s); to repeat it, run the job for that item",
 			settled[0].Text, x.Id, settled[0].State)
 	}
 	awaited, parent := chains.StillAwaited(tx, load.Tree(tx.KV, x.Root), x, rows)
 	if len(awaited) > 0 && !command.Done {
-		return nil, apply.Refuse(orrery.Conflict,
+		return nil, apply.Refuse(check.Conflict,
 			"item %.100q has not succeeded in %s; retry it in execution %d, and it follows by itself",
 			awaited[0].Text, parent.Job, parent.Execution)
 	}
@@ -100,13 +102,13 @@ func refuseAwaiting(tx *txn.Tx, x *txn.Execution) *orrerypb.Answer {
 	if len(awaited) < int(x.Progress.Awaited) {
 		return nil
 	}
-	if !parent.FannedOut && parent.Outcome == uint32(orrery.OutcomeSucceeded) {
-		return apply.Refuse(orrery.Conflict,
+	if !parent.FannedOut && parent.Outcome == uint32(execution.OutcomeSucceeded) {
+		return apply.Refuse(check.Conflict,
 			"execution %d only lacks items of %s, which has succeeded without items since an edit; "+
 				"mark execution %[1]d as done, or dismiss it",
 			x.Id, parent.Job)
 	}
-	return apply.Refuse(orrery.Conflict,
+	return apply.Refuse(check.Conflict,
 		"execution %d only lacks items that have not succeeded in %s; retry execution %d, and they follow by themselves",
 		x.Id, parent.Job, parent.Execution)
 }

@@ -6,10 +6,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
@@ -43,7 +44,7 @@ func markDone(tx *txn.Tx, x, old *txn.Execution, command *orrerypb.Repair) {
 		chains.AdoptLaterJobs(tx, x, doer)
 	}
 	tx.EmitCreated(x)
-	life.Close(tx, x, orrery.OutcomeSucceeded, orrery.ReasonNone)
+	life.Close(tx, x, execution.OutcomeSucceeded, execution.ReasonNone)
 }
 
 // MarkedResults returns the plain and the sealed (encrypted) results that a repair hands on if the command given marks
@@ -63,7 +64,7 @@ func withGivenResults(former *orrerypb.Values, given *orrerypb.Repair) *orrerypb
 	maps.Copy(all.Plain, former.GetPlain())
 	maps.Copy(all.Plain, given.Results)
 	for path, value := range former.GetSealed() {
-		if name, _ := (orrery.Parent{Results: given.Results}).ResultPath(path); name == "" {
+		if name, _ := (job.Parent{Results: given.Results}).ResultPath(path); name == "" {
 			all.Sealed[path] = value
 		}
 	}
@@ -78,7 +79,7 @@ func markItems(tx *txn.Tx, x, old *txn.Execution, rows []*orrerypb.ItemRow, comm
 	attempts.AdoptPlan(x, chains.PlanRows(x, x.Others), x.OfMembers)
 	x.Progress.Stopped = old.Progress.GetStopped() && x.Progress.Left > 0
 	tx.EmitCreated(x)
-	if old.Reason == string(orrery.ReasonRestored) && x.Progress.Left > 0 && tx.Has(feature.RestoredWork) {
+	if old.Reason == string(execution.ReasonRestored) && x.Progress.Left > 0 && tx.Has(feature.RestoredWork) {
 		life.SkipInDoubt(tx, tx.Job(x.Uid), x) // the other items have not failed
 		return
 	}

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
@@ -73,14 +75,14 @@ var repairCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Repair]{
 // and is reported when the command is applied.
 func permitRepair(tx *txn.Tx, command *orrerypb.Repair) error {
 	if command.Booking != "" {
-		return cmp.Or(tx.CheckRoleOnJob(orrery.RoleRun, command.Job), checkRoleOnLastRun(tx, command))
+		return cmp.Or(tx.CheckRoleOnJob(access.RoleRun, command.Job), checkRoleOnLastRun(tx, command))
 	}
 	x := executionOf(tx, command)
 	if x == nil {
 		return nil
 	}
-	then := tx.CheckRole(orrery.RoleRun, catalog.OwningScope(tx, x), answers.NoExecution(x.Id))
-	now := tx.CheckRole(orrery.RoleRun, tx.ScopeOf(x.Uid), nil)
+	then := tx.CheckRole(access.RoleRun, catalog.OwningScope(tx, x), answers.NoExecution(x.Id))
+	now := tx.CheckRole(access.RoleRun, tx.ScopeOf(x.Uid), nil)
 	return cmp.Or(then, now)
 }
 
@@ -151,23 +153,23 @@ func repair(tx *txn.Tx, command *orrerypb.Repair) *orrerypb.Answer {
 func refuseRepair(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) *orrerypb.Answer {
 	switch {
 	case x == nil:
-		return apply.Refuse(orrery.NotFound, "no execution %d; it never existed or is no longer kept",
+		return apply.Refuse(check.NotFound, "no execution %d; it never existed or is no longer kept",
 			command.Execution)
 	case tx.Job(x.Uid).Deleted:
-		return apply.Refuse(orrery.NotFound, "the job %q of execution %d was deleted", x.JobName, x.Id)
-	case !command.Done && x.Outcome != uint32(orrery.OutcomeSucceeded) && tx.Job(x.Uid).Def.Job.Elsewhere():
+		return apply.Refuse(check.NotFound, "the job %q of execution %d was deleted", x.JobName, x.Id)
+	case !command.Done && x.Outcome != uint32(execution.OutcomeSucceeded) && tx.Job(x.Uid).Def.Job.Elsewhere():
 		return txn.RefuseElsewhere(tx.Job(x.Uid))
 	case !x.Closed():
-		return apply.Refuse(orrery.Conflict, "execution %d has not ended; wait for it, or cancel it first", x.Id)
+		return apply.Refuse(check.Conflict, "execution %d has not ended; wait for it, or cancel it first", x.Id)
 	case x.SkippedToNs != 0:
-		return apply.Refuse(orrery.Conflict,
+		return apply.Refuse(check.Conflict,
 			"execution %d stands for a span of skipped due times; backfill them instead", x.Id)
 	case facts.IsWithdrawn(x.ExecutionRecord) && command.Booking == "":
-		return apply.Refuse(orrery.Conflict,
+		return apply.Refuse(check.Conflict,
 			"execution %d was withdrawn, because execution %d has continued; use that one",
 			x.Id, cmp.Or(x.Repairs, x.Blocker))
 	case x.RepairedBy != 0:
-		return apply.Refuse(orrery.Conflict, "execution %d was already repaired by execution %d", x.Id, x.RepairedBy)
+		return apply.Refuse(check.Conflict, "execution %d was already repaired by execution %d", x.Id, x.RepairedBy)
 	case command.Done:
 		return refuseMark(tx, x, command)
 	}
@@ -178,11 +180,11 @@ func refuseRepair(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) *orrer
 func refuseRetry(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) *orrerypb.Answer {
 	switch successor := runAfterRedo(tx, x); {
 	case successor != 0:
-		return apply.Refuse(orrery.Conflict,
+		return apply.Refuse(check.Conflict,
 			"the input of execution %d is outdated, and execution %d has run in its place; use that one",
 			x.Id, successor)
 	case succeededBeforeRestore(tx, x):
-		return apply.Refuse(orrery.Conflict,
+		return apply.Refuse(check.Conflict,
 			"the booking of execution %d has succeeded, although a restore has lost that end; mark it as done instead",
 			x.Id)
 	case command.Skip:
@@ -199,7 +201,7 @@ func refuseMark(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) *orreryp
 	case command.Skip && len(command.Items) == 0:
 		return refuseSkip()
 	case x.DoneBy != 0 && load.BriefTree(tx.KV, owed.ExecutionRecord(tx, x.DoneBy).GetRoot()).GetOpen() > 0:
-		return apply.Refuse(orrery.Conflict,
+		return apply.Refuse(check.Conflict,
 			"execution %d has done the work of execution %d, and the jobs after it have not ended; wait for them",
 			x.DoneBy, x.Id)
 	}
@@ -207,7 +209,7 @@ func refuseMark(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) *orreryp
 }
 
 func refuseSkip() *orrerypb.Answer {
-	return apply.Refuse(orrery.Invalid, "only items that are marked as done can be skipped; name them")
+	return apply.Refuse(check.Invalid, "only items that are marked as done can be skipped; name them")
 }
 
 // selectTargets returns the executions that a command for x repairs, or a refusal if there are none. If x has not
@@ -216,7 +218,7 @@ func refuseSkip() *orrerypb.Answer {
 // A successful x can be the target too, if it went through a list of members of which some were away. The repair then
 // covers the missed members. This applies if nothing further down needs a repair, or if the command marks x as done.
 func selectTargets(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) ([]*txn.Execution, *orrerypb.Answer) {
-	if x.Outcome != uint32(orrery.OutcomeSucceeded) {
+	if x.Outcome != uint32(execution.OutcomeSucceeded) {
 		return []*txn.Execution{x}, nil
 	}
 	broken, refused := withoutRefused(tx, brokenDownstream(tx, x), command)
@@ -225,14 +227,14 @@ func selectTargets(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) ([]*t
 	case canComplete && (command.Done || len(broken) == 0):
 		return []*txn.Execution{x}, nil
 	case command.Done:
-		return nil, apply.Refuse(orrery.Conflict, "execution %d has succeeded", x.Id)
+		return nil, apply.Refuse(check.Conflict, "execution %d has succeeded", x.Id)
 	case command.Values != nil:
-		return nil, apply.Refuse(orrery.Conflict,
+		return nil, apply.Refuse(check.Conflict,
 			"execution %d has succeeded; give values to the retry of the execution that has not", x.Id)
 	case len(broken) == 0 && refused != nil:
 		return nil, refused
 	case len(broken) == 0:
-		return nil, apply.Refuse(orrery.Conflict,
+		return nil, apply.Refuse(check.Conflict,
 			"execution %d has succeeded, and nothing after it is left to repair", x.Id)
 	}
 	return broken, nil
@@ -251,8 +253,8 @@ func brokenDownstream(tx *txn.Tx, x *txn.Execution) (broken []*txn.Execution) {
 		if slices.Contains(after, old.Uid) &&
 			facts.IsEnabled(tx.Job(old.Uid).JobState) &&
 			refuseAwaiting(tx, old) == nil &&
-			tx.Rights.May(orrery.RoleRun, old.Scope) &&
-			tx.Rights.May(orrery.RoleRun, tx.ScopeOf(old.Uid)) {
+			tx.Rights.May(access.RoleRun, old.Scope) &&
+			tx.Rights.May(access.RoleRun, tx.ScopeOf(old.Uid)) {
 			broken = append(broken, old)
 		}
 	}

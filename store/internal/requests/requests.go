@@ -5,7 +5,8 @@ package requests
 import (
 	"cmp"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -21,7 +22,7 @@ func Answered(c *apply.Context, issued int64) *orrerypb.Answer {
 		return record.Answer
 	}
 	if issued < c.Meta.RequestFloorNs {
-		return apply.Refuse(orrery.Unknown,
+		return apply.Refuse(check.Unknown,
 			"request %q was first sent so long ago that its answer may be forgotten; read what became of it", c.Request)
 	}
 	return nil
@@ -30,7 +31,7 @@ func Answered(c *apply.Context, issued int64) *orrerypb.Answer {
 // Remember stores the answer to the current command, unless it is Unavailable: an outdated command is sent again under
 // the same id.
 func Remember(c *apply.Context, among teams.Teams, issued int64, answer *orrerypb.Answer) {
-	if orrery.Code(answer.Code) == orrery.Unavailable {
+	if check.Code(answer.Code) == check.Unavailable {
 		return
 	}
 	c.KV.Put(records.Requests.Key(c.Request), records.Encode(&orrerypb.RequestRecord{
@@ -51,10 +52,10 @@ func askingTeam(c *apply.Context, among teams.Teams) string {
 	if !among.Exist() {
 		return ""
 	}
-	if c.Rights.May(orrery.RoleRun, c.Scope) {
+	if c.Rights.May(access.RoleRun, c.Scope) {
 		return among.Of(c.Scope)
 	}
-	scopes := append(c.Rights.Where(orrery.RoleRun), c.Rights.Where(orrery.RolePing)...)
+	scopes := append(c.Rights.Where(access.RoleRun), c.Rights.Where(access.RolePing)...)
 	return among.Of(cmp.Or(scopes...))
 }
 

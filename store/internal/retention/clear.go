@@ -3,7 +3,8 @@ package retention
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
@@ -20,7 +21,7 @@ import (
 var ClearHistoryCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.ClearHistory]{
 	Since: feature.ClearHistory,
 	Permit: func(tx *txn.Tx, command *orrerypb.ClearHistory) error {
-		return tx.CheckRoleOnJob(orrery.RoleWrite, command.Job)
+		return tx.CheckRoleOnJob(access.RoleWrite, command.Job)
 	},
 	Apply: clearHistory,
 	Audit: func(_ *txn.Tx, command *orrerypb.ClearHistory, answer *orrerypb.Answer) *orrerypb.AuditRecord {
@@ -36,10 +37,10 @@ var ClearHistoryCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.ClearHi
 func clearHistory(tx *txn.Tx, command *orrerypb.ClearHistory) *orrerypb.Answer {
 	j := tx.JobNamed(command.Job)
 	if j == nil {
-		return apply.Refuse(orrery.NotFound, "no job %q", command.Job)
+		return apply.Refuse(check.NotFound, "no job %q", command.Job)
 	}
 	past := slices.DeleteFunc(load.AllClosedIDs(tx.KV, j.Uid), func(id uint64) bool {
-		return tx.Has(feature.Reach) && !tx.Rights.May(orrery.RoleWrite, catalog.OwningScope(tx, tx.Execution(id))) &&
+		return tx.Has(feature.Reach) && !tx.Rights.May(access.RoleWrite, catalog.OwningScope(tx, tx.Execution(id))) &&
 			!tx.Knob("clear-reaches-all")
 	})
 	if len(past) == 0 && !hasCounts(j) {

@@ -1,7 +1,7 @@
 package retention
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/index"
@@ -48,7 +48,7 @@ func deleteExpired(tx *txn.Tx, planned *orrerypb.ExpiredJob) bool {
 		!mayExpire(tx.KV, j.JobState, index.ExpiryOf(j.JobState, j.Def, tx.KeepsExpired()), tx.At) {
 		return false
 	}
-	life.RemoveJob(tx, j, orrery.ReasonDeleted)
+	life.RemoveJob(tx, j, execution.ReasonDeleted)
 	return true
 }
 

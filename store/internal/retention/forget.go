@@ -3,8 +3,9 @@ package retention
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -44,7 +45,7 @@ func Plan(s *txn.State, now time.Time) *orrerypb.Forget {
 		Revision:         s.Meta.Revision,
 	}
 	if s.KV.Count(records.OldestDone.Prefix) > 0 {
-		f.BookingsBeforeNs = now.Add(-orrery.BookingKept).UnixNano()
+		f.BookingsBeforeNs = now.Add(-job.BookingKept).UnixNano()
 	}
 	var hasHistory, hasAnswers, hasAudit, hasBookings bool
 	s.KV.View(func(t *kv.Tx) {
@@ -139,7 +140,7 @@ func forgetPauses(tx *txn.Tx, command *orrerypb.Forget) (n uint32) {
 	}
 	for _, name := range command.EndedPauses {
 		if record := defs.Current(tx.State.Catalog, defs.RefOf(wire.KindPause, name)); record != nil {
-			catalog.DeleteNamed(tx, record, orrery.ReasonOver)
+			catalog.DeleteNamed(tx, record, execution.ReasonOver)
 			n++
 		}
 	}

@@ -3,8 +3,9 @@ package runs
 import (
 	"cmp"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -56,7 +57,7 @@ func approve(tx *txn.Tx, command *orrerypb.Approve) *orrerypb.Answer {
 	a.Rejected = command.Reject
 	a.Note = command.Note
 	if command.Reject {
-		life.StopAttempts(tx, x, orrery.ReasonRejected)
+		life.StopAttempts(tx, x, execution.ReasonRejected)
 	} else {
 		tx.EmitExecution(x, &orrerypb.Event{Kind: gate.EventApproved})
 		life.EndApprovalWait(tx, j, x)
@@ -70,17 +71,17 @@ func checkAnswer(tx *txn.Tx, x *txn.Execution, command *orrerypb.Approve) error 
 	a := x.Approval
 	switch state := gate.ApprovalStateOf(x.ExecutionRecord); {
 	case state == gate.Approved, state == gate.Rejected:
-		return orrery.Errorf(orrery.Conflict, "execution %d was already %s by %s",
+		return check.Errorf(check.Conflict, "execution %d was already %s by %s",
 			x.Id, state, cmp.Or(a.By.GetWho(), "a user"))
 	case state == gate.Expired:
-		return orrery.Errorf(orrery.Conflict, "execution %d was not approved in time; retry it to ask again", x.Id)
+		return check.Errorf(check.Conflict, "execution %d was not approved in time; retry it to ask again", x.Id)
 	case facts.AwaitsJobs(x.ExecutionRecord):
-		return orrery.Errorf(orrery.Conflict,
+		return check.Errorf(check.Conflict,
 			"execution %d waits for other jobs, and has not asked for an approval", x.Id)
 	case state != gate.Unanswered:
-		return orrery.Errorf(orrery.Conflict, "execution %d does not wait for an approval", x.Id)
+		return check.Errorf(check.Conflict, "execution %d does not wait for an approval", x.Id)
 	case command.Digest != "" && command.Digest != a.Digest:
-		return orrery.Errorf(orrery.Conflict, "execution %d has changed since you saw it; review it again", x.Id)
+		return check.Errorf(check.Conflict, "execution %d has changed since you saw it; review it again", x.Id)
 	case command.Reject, tx.Knob("approve-own-run"):
 		return nil
 	}

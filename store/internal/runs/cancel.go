@@ -1,7 +1,9 @@
 package runs
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -24,8 +26,8 @@ var cancelCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Cancel]{
 	},
 	Permit: func(tx *txn.Tx, command *orrerypb.Cancel) error {
 		if x := tx.Execution(command.Execution); x != nil {
-			return tx.CheckRole(orrery.RoleRun, catalog.OwningScope(tx, x),
-				orrery.Errorf(orrery.NotFound, "no execution %d", x.Id))
+			return tx.CheckRole(access.RoleRun, catalog.OwningScope(tx, x),
+				check.Errorf(check.NotFound, "no execution %d", x.Id))
 		}
 		return nil
 	},
@@ -45,29 +47,29 @@ var cancelCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Cancel]{
 func cancel(tx *txn.Tx, command *orrerypb.Cancel) *orrerypb.Answer {
 	x := tx.Execution(command.Execution)
 	if x == nil {
-		return apply.Refuse(orrery.NotFound, "no execution %d", command.Execution)
+		return apply.Refuse(check.NotFound, "no execution %d", command.Execution)
 	}
 	if len(command.Items) > 0 {
 		return cancelItems(tx, x, command.Items)
 	}
-	reason := orrery.Reason(command.Reason)
-	if x.Closed() && reason == orrery.ReasonUser && mayStillRun(tx, x) {
+	reason := execution.Reason(command.Reason)
+	if x.Closed() && reason == execution.ReasonUser && mayStillRun(tx, x) {
 		cancelLost(tx, x)
 		return txn.ChangedExecution(x)
 	}
 	if x.Closed() {
-		return apply.Refuse(orrery.Conflict, "execution %d is closed", x.Id)
+		return apply.Refuse(check.Conflict, "execution %d is closed", x.Id)
 	}
-	if reason != orrery.ReasonUser && command.Revision != x.Revision {
+	if reason != execution.ReasonUser && command.Revision != x.Revision {
 		return apply.Unchanged() // an edit or a hold has changed the deadlines since the leader set its timer
 	}
 	switch reason {
-	case orrery.ReasonUser:
-	case orrery.ReasonDeadline:
+	case execution.ReasonUser:
+	case execution.ReasonDeadline:
 		if deadlineRestarted(tx, x) {
 			return apply.Unchanged()
 		}
-	case orrery.ReasonStartDeadline:
+	case execution.ReasonStartDeadline:
 		if facts.HasSlots(x.ExecutionRecord) {
 			return apply.Unchanged() // the execution has started in time
 		}
@@ -76,12 +78,12 @@ func cancel(tx *txn.Tx, command *orrerypb.Cancel) *orrerypb.Answer {
 			return txn.ChangedExecution(x)
 		}
 	default:
-		return apply.Refuse(orrery.Invalid, "cancel reason %q; user, deadline and start_deadline are accepted",
+		return apply.Refuse(check.Invalid, "cancel reason %q; user, deadline and start_deadline are accepted",
 			command.Reason)
 	}
 	answer := &orrerypb.Answer{Uid: x.Uid, Version: x.JobVersion, Execution: x.Id}
 	answer.Changed = life.StopAttempts(tx, x, reason)
-	if reason != orrery.ReasonUser {
+	if reason != execution.ReasonUser {
 		return answer
 	}
 	if giveUpOrphans(tx, x) {
@@ -100,7 +102,7 @@ func deadlineRestarted(tx *txn.Tx, x *txn.Execution) bool {
 // cancelLost cancels a closed execution whose lost attempts may still be running. The attempts can no longer be
 // resumed, so the leader stops them if their members return. The execution's outcome and its consequences stay.
 func cancelLost(tx *txn.Tx, x *txn.Execution) {
-	x.Cancelling = string(orrery.ReasonUser)
+	x.Cancelling = string(execution.ReasonUser)
 	tx.SaveExecution(x)
 	history.Archive(tx, x)
 	tx.EmitExecution(x, &orrerypb.Event{Kind: event.Cancelling, Reason: x.Cancelling, Outcome: x.Outcome})
@@ -110,7 +112,7 @@ func cancelLost(tx *txn.Tx, x *txn.Execution) {
 // incomplete without the cancelled items. If any name is unknown or its item has ended, nothing is cancelled.
 func cancelItems(tx *txn.Tx, x *txn.Execution, names []string) *orrerypb.Answer {
 	if x.Closed() {
-		return apply.Refuse(orrery.Conflict, "execution %d has ended; retry the item, or mark it as done", x.Id)
+		return apply.Refuse(check.Conflict, "execution %d has ended; retry the item, or mark it as done", x.Id)
 	}
 	if x.Progress == nil {
 		return RefuseWithoutItems(x)
@@ -121,18 +123,18 @@ func cancelItems(tx *txn.Tx, x *txn.Execution, names []string) *orrerypb.Answer 
 	}
 	rows, err := items.FindAll(all, names)
 	if err != nil {
-		return apply.Refuse(orrery.CodeOf(err), "execution %d: %v", x.Id, err)
+		return apply.Refuse(check.CodeOf(err), "execution %d: %v", x.Id, err)
 	}
 	for _, row := range rows {
 		if items.StateOf(row) != items.Open {
-			return apply.Refuse(orrery.Conflict,
+			return apply.Refuse(check.Conflict,
 				"item %.100q of execution %d has ended (%s)", row.Text, x.Id, row.State)
 		}
 	}
 	for _, row := range rows {
 		attempts.CancelSlot(tx, x, int(row.Slot))
 	}
-	tx.EmitExecution(x, &orrerypb.Event{Kind: event.SlotsStopped, Reason: string(orrery.ReasonUser)})
+	tx.EmitExecution(x, &orrerypb.Event{Kind: event.SlotsStopped, Reason: string(execution.ReasonUser)})
 	life.CloseIfDone(tx, x)
 	return txn.ChangedExecution(x)
 }

@@ -1,7 +1,8 @@
 package runs
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -52,7 +53,7 @@ var releaseCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Release]{
 	Since: feature.Holds,
 	Permit: func(tx *txn.Tx, command *orrerypb.Release) error {
 		if x := tx.Execution(command.Execution); x != nil {
-			return tx.CheckRole(orrery.RoleRun, catalog.OwningScope(tx, x), answers.NoExecution(x.Id))
+			return tx.CheckRole(access.RoleRun, catalog.OwningScope(tx, x), answers.NoExecution(x.Id))
 		}
 		return nil
 	},
@@ -71,12 +72,12 @@ func applyRelease(tx *txn.Tx, command *orrerypb.Release) *orrerypb.Answer {
 		return apply.Refusal(answers.NoExecution(command.Execution))
 	}
 	if gate.AwaitsApproval(x.ExecutionRecord) {
-		return apply.Refuse(orrery.Conflict,
+		return apply.Refuse(check.Conflict,
 			"execution %d waits for an approval, which no release waives: run orrery execution approve %[1]d", x.Id)
 	}
 	wait := gate.WaitOf(x.ExecutionRecord)
 	if wait != gate.ForJobs && !wait.Held() && !attempts.SlotsHeld(x.ExecutionRecord) {
-		return apply.Refuse(orrery.Conflict,
+		return apply.Refuse(check.Conflict,
 			"execution %d does not wait for other jobs, a pause or its job to be enabled; only those waits can be released",
 			x.Id)
 	}

@@ -19,9 +19,4 @@
 // the work again. New executions are requested through packages starts and repairs.
 //
 // Package attempts explains slots and fan-outs. Begin with the function finish.
-//
-// The package assigns these fields of ExecutionRecord, in stored records or in copies:
-//
-//	Aside Cancelling ClosedIndex ClosedNs FormerOutcome HandOver Outcome Reason RepairedBy
-//	Rerun StartedNs TookNs UnderQuota
 package runs

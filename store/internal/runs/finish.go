@@ -3,7 +3,6 @@ package runs
 import (
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/health"
@@ -41,19 +40,19 @@ func finish(tx *txn.Tx, command *orrerypb.Finish) *orrerypb.Answer {
 			continue // the attempt is no longer kept or never existed, or the result is forged
 		}
 		switch {
-		case attempt.Outcome == uint32(orrery.OutcomeNone) && goesBackToQueue(tx, item, tx.Slot(x, i)):
+		case attempt.Outcome == uint32(execution.OutcomeNone) && goesBackToQueue(tx, item, tx.Slot(x, i)):
 			if !item.Avoidable {
 				tx.Slot(x, i).Refusals++
 			}
-			life.WithdrawAttempt(tx, x, i, string(orrery.ReasonRefused))
+			life.WithdrawAttempt(tx, x, i, string(execution.ReasonRefused))
 			answer.Changed = true
-		case attempt.Outcome == uint32(orrery.OutcomeNone):
+		case attempt.Outcome == uint32(execution.OutcomeNone):
 			endAttempt(tx, x, i, attempt, item.Result)
 			if at, wasLost := lostNs[attempt.Fence]; wasLost {
 				withdrawManualRun(tx, x, at)
 			}
 			answer.Changed = true
-		case attempt.Outcome == uint32(orrery.OutcomeLost) && attempt.Result == nil:
+		case attempt.Outcome == uint32(execution.OutcomeLost) && attempt.Result == nil:
 			attachLateResult(tx, x, i, attempt, item.Result)
 			if item.Result.GetSucceeded() && attempt == facts.LastAttempt(tx.Slot(x, i)) {
 				leaveOutOfRepair(tx, x, tx.Slot(x, i), item.Result)
@@ -73,7 +72,7 @@ func goesBackToQueue(tx *txn.Tx, item *orrerypb.FinishItem, slot *orrerypb.SlotR
 		return false
 	}
 	result := item.Result
-	unstarted := result.GetReason() == string(orrery.ReasonStartFailed) && result.StartedNs == 0 && !result.Succeeded
+	unstarted := result.GetReason() == string(execution.ReasonStartFailed) && result.StartedNs == 0 && !result.Succeeded
 	return unstarted && mayWithdraw(tx, facts.LastAttempt(slot))
 }
 
@@ -106,8 +105,8 @@ func isOwnResult(tx *txn.Tx, item *orrerypb.FinishItem, a *orrerypb.AttemptRecor
 func endAttempt(tx *txn.Tx, x *txn.Execution, i int, a *orrerypb.AttemptRecord, result *orrerypb.Result) {
 	outcome := OutcomeOf(result)
 	if attempts.MissedStart(tx, result) {
-		outcome = orrery.OutcomeSkipped
-		alerts.ReportMissed(tx, tx.Job(x.Uid), x, orrery.ReasonStartDeadline)
+		outcome = execution.OutcomeSkipped
+		alerts.ReportMissed(tx, tx.Job(x.Uid), x, execution.ReasonStartDeadline)
 	}
 	a.EndedNs = tx.At
 	a.Outcome = uint32(outcome)
@@ -119,7 +118,7 @@ func endAttempt(tx *txn.Tx, x *txn.Execution, i int, a *orrerypb.AttemptRecord, 
 	tx.EmitAttempt(x, i, a, &orrerypb.Event{Kind: event.AttemptEnded})
 	stats.CountCost(tx, x, i, result)
 	chains.StoreResult(tx, x, tx.Slot(x, i), result)
-	if result.GetReason() != string(orrery.ReasonParameters) && x.Progress == nil {
+	if result.GetReason() != string(execution.ReasonParameters) && x.Progress == nil {
 		stats.RecordRunTime(tx, x, outcome, result)
 	}
 	life.AfterAttempt(tx, x, i, outcome)
@@ -171,21 +170,21 @@ func plantLateCount(tx *txn.Tx, x *txn.Execution) {
 
 // OutcomeOf returns the outcome of an attempt with the given result. A process that was ended by a restart, an expired
 // lease or a shutdown is lost instead of failed, so that on_lost decides what follows. A nil result is a failure.
-func OutcomeOf(result *orrerypb.Result) orrery.Outcome {
+func OutcomeOf(result *orrerypb.Result) execution.Outcome {
 	if result.GetSucceeded() {
-		return orrery.OutcomeSucceeded
+		return execution.OutcomeSucceeded
 	}
-	if execution.IsLoss(orrery.Reason(result.GetReason())) {
-		return orrery.OutcomeLost
+	if execution.IsLoss(execution.Reason(result.GetReason())) {
+		return execution.OutcomeLost
 	}
-	return orrery.OutcomeFailed
+	return execution.OutcomeFailed
 }
 
-// TrimResult returns a result as an attempt's record stores it: with only the last [orrery.MaxOutputTail] bytes of
+// TrimResult returns a result as an attempt's record stores it: with only the last [execution.MaxOutputTail] bytes of
 // output, and without the data for child jobs. The argument, which may be nil, is never modified, and is returned
 // itself if there is nothing to trim.
 func TrimResult(result *orrerypb.Result) *orrerypb.Result {
-	surplus := len(result.GetOutput()) - orrery.MaxOutputTail
+	surplus := len(result.GetOutput()) - execution.MaxOutputTail
 	if surplus <= 0 && result.GetHanded() == nil {
 		return result
 	}

@@ -1,8 +1,9 @@
 package runs
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
@@ -25,7 +26,7 @@ func applyLost(tx *txn.Tx, command *orrerypb.Lost) *orrerypb.Answer {
 	answer := apply.Unchanged()
 	for _, item := range command.Items {
 		x, i, attempt := findAttempt(tx, item.Attempt)
-		if attempt == nil || attempt.Outcome != uint32(orrery.OutcomeNone) {
+		if attempt == nil || attempt.Outcome != uint32(execution.OutcomeNone) {
 			continue
 		}
 		if item.Unstarted && mayWithdraw(tx, attempt) {
@@ -33,7 +34,7 @@ func applyLost(tx *txn.Tx, command *orrerypb.Lost) *orrerypb.Answer {
 			answer.Changed = true
 			continue
 		}
-		if item.Reason == string(orrery.ReasonSilent) && x.Def.Job.OnLost == orrery.OnLostWait {
+		if item.Reason == string(execution.ReasonSilent) && x.Def.Job.OnLost == job.OnLostWait {
 			continue // the job waits for its member, however long it takes
 		}
 		declareLost(tx, x, i, item.Reason)
@@ -53,10 +54,10 @@ func mayWithdraw(tx *txn.Tx, a *orrerypb.AttemptRecord) bool {
 func declareLost(tx *txn.Tx, x *txn.Execution, i int, reason string) {
 	a := facts.LastAttempt(tx.Slot(x, i))
 	a.EndedNs = tx.At
-	a.Outcome = uint32(orrery.OutcomeLost)
+	a.Outcome = uint32(execution.OutcomeLost)
 	a.Reason = reason
 	tx.EmitAttempt(x, i, a, &orrerypb.Event{Kind: event.AttemptLost, Incarnation: tx.Slot(x, i).Incarnation})
-	life.AfterAttempt(tx, x, i, orrery.OutcomeLost)
+	life.AfterAttempt(tx, x, i, execution.OutcomeLost)
 }
 
 var markOrphanCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.MarkOrphan]{
@@ -73,7 +74,7 @@ var markOrphanCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.MarkOrpha
 // wait there is no lease, so the attempt stays open until a user cancels the execution.
 func markOrphan(tx *txn.Tx, command *orrerypb.MarkOrphan) *orrerypb.Answer {
 	x, i, a := findAttempt(tx, command.Attempt)
-	if a == nil || a.Outcome != uint32(orrery.OutcomeNone) || tx.Slot(x, i).Orphaned != command.Undo {
+	if a == nil || a.Outcome != uint32(execution.OutcomeNone) || tx.Slot(x, i).Orphaned != command.Undo {
 		return apply.Unchanged()
 	}
 	tx.Slot(x, i).Orphaned = !command.Undo
@@ -87,8 +88,8 @@ func markOrphan(tx *txn.Tx, command *orrerypb.MarkOrphan) *orrerypb.Answer {
 // lease would ever end them. It reports whether there was such an attempt.
 func giveUpOrphans(tx *txn.Tx, x *txn.Execution) (changed bool) {
 	for i, slot := range tx.Slots(x) {
-		if facts.IsOrphaned(slot) && x.Def.Job.OnLost == orrery.OnLostWait {
-			declareLost(tx, x, i, string(orrery.ReasonSilent))
+		if facts.IsOrphaned(slot) && x.Def.Job.OnLost == job.OnLostWait {
+			declareLost(tx, x, i, string(execution.ReasonSilent))
 			changed = true
 		}
 	}

@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/work"
@@ -42,8 +42,8 @@ func repairGivesWay(tx *txn.Tx, x *txn.Execution, a *orrerypb.AttemptRecord) boo
 	}
 	return !slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool {
 		last := facts.LastAttempt(slot)
-		mayReturn := last.GetOutcome() == uint32(orrery.OutcomeLost) && last.Result == nil && last.Member == a.Member
-		return slot.Outcome != uint32(orrery.OutcomeSucceeded) && !mayReturn
+		mayReturn := last.GetOutcome() == uint32(execution.OutcomeLost) && last.Result == nil && last.Member == a.Member
+		return slot.Outcome != uint32(execution.OutcomeSucceeded) && !mayReturn
 	})
 }
 
@@ -68,7 +68,7 @@ func withdrawRepair(tx *txn.Tx, repair, original *txn.Execution) {
 // withdrawManualRun follows the end of an attempt of x that was declared lost at lostNs. If x has now succeeded, it
 // withdraws the manual run that a person has started in its place.
 func withdrawManualRun(tx *txn.Tx, x *txn.Execution, lostNs int64) {
-	if x.Outcome != uint32(orrery.OutcomeSucceeded) {
+	if x.Outcome != uint32(execution.OutcomeSucceeded) {
 		return
 	}
 	if manual := life.NeedlessManualRun(tx, x, lostNs); manual != nil {
@@ -78,11 +78,11 @@ func withdrawManualRun(tx *txn.Tx, x *txn.Execution, lostNs int64) {
 
 // withdraw skips x, which has not started, because the lost execution original has continued.
 func withdraw(tx *txn.Tx, x, original *txn.Execution) {
-	attempts.CloseWaiting(tx, x, orrery.OutcomeSkipped)
+	attempts.CloseWaiting(tx, x, execution.OutcomeSkipped)
 	if x.Progress != nil {
 		tx.GatherSlots(x)
 	}
-	life.Skip(tx, x, orrery.ReasonResumed, original.Id)
+	life.Skip(tx, x, execution.ReasonResumed, original.Id)
 }
 
 // leaveOutOfRepair removes an item from the waiting repair of x, after a late result has shown that the item's lost

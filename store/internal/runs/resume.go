@@ -3,7 +3,7 @@ package runs
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -65,11 +65,11 @@ func resumeForResults(tx *txn.Tx, items []*orrerypb.FinishItem) (lostNs map[uint
 // a real success or failure. If the execution has a repair, only a success that makes the repair needless is resumed.
 // It adds the time of the loss to lostNs.
 func resumeForResult(tx *txn.Tx, item *orrerypb.FinishItem, lostNs map[uint64]int64) {
-	if !tx.Has(feature.Resume) || OutcomeOf(item.Result) == orrery.OutcomeLost ||
+	if !tx.Has(feature.Resume) || OutcomeOf(item.Result) == execution.OutcomeLost ||
 		attempts.MissedStart(tx, item.Result) {
 		return
 	}
-	if item.Result.GetReason() == string(orrery.ReasonSilent) {
+	if item.Result.GetReason() == string(execution.ReasonSilent) {
 		return // the leader had the process stopped because the attempt was lost
 	}
 	x, i, a := findAttempt(tx, item.Attempt)
@@ -87,7 +87,7 @@ func resumeForResult(tx *txn.Tx, item *orrerypb.FinishItem, lostNs map[uint64]in
 // attempt, a cancellation, or the removal of the job or its version makes a loss final. The caller must also check
 // whether the execution has a repair.
 func isProvisional(tx *txn.Tx, x *txn.Execution, i int, a *orrerypb.AttemptRecord) bool {
-	if a.Outcome != uint32(orrery.OutcomeLost) || a.Result != nil || a != facts.LastAttempt(tx.Slot(x, i)) {
+	if a.Outcome != uint32(execution.OutcomeLost) || a.Result != nil || a != facts.LastAttempt(tx.Slot(x, i)) {
 		return false
 	}
 	return x.Cancelling == "" && !tx.Slot(x, i).Cancelling && !tx.BackfillCancellation(x).GetRunning() &&
@@ -106,7 +106,7 @@ func mayStillRun(tx *txn.Tx, x *txn.Execution) bool {
 // isLostUnheard reports whether an attempt, which may be nil, was declared lost without a result because its member
 // fell silent, left or was deleted.
 func isLostUnheard(tx *txn.Tx, a *orrerypb.AttemptRecord) bool {
-	return (a.GetReason() == string(orrery.ReasonSilent) && a.Result == nil) || tx.IsAbandoned(a)
+	return (a.GetReason() == string(execution.ReasonSilent) && a.Result == nil) || tx.IsAbandoned(a)
 }
 
 // resume makes the lost last attempt of slot i run again. It reopens the execution if necessary, and withdraws the
@@ -119,8 +119,8 @@ func resume(tx *txn.Tx, x *txn.Execution, i int) {
 	}
 	slot := tx.Slot(x, i)
 	// A slot that had closed gets no retry after this attempt, because other work may have its turn by now.
-	slot.Final = slot.State == uint32(orrery.StateClosed)
-	slot.State = uint32(orrery.StateRunning)
+	slot.Final = slot.State == uint32(execution.StateClosed)
+	slot.State = uint32(execution.StateRunning)
 	slot.Outcome = 0
 	slot.Orphaned = false
 	a := facts.LastAttempt(slot)
@@ -149,7 +149,7 @@ func Reopen(tx *txn.Tx, x *txn.Execution) {
 	if facts.IsFailure(x.Outcome) {
 		stats.UncountDay(tx, x.ClosedNs)
 	}
-	tx.State.EndCounts.TakeBack(x.ClosedNs, cache.EndKind{Scope: x.Scope, Outcome: orrery.Outcome(x.Outcome)})
+	tx.State.EndCounts.TakeBack(x.ClosedNs, cache.EndKind{Scope: x.Scope, Outcome: execution.Outcome(x.Outcome)})
 	bookings.ReopenBackfill(tx, x)
 	chains.ReopenTree(tx, x)
 	if key, b := bookings.OfRun(tx, x); b != nil {

@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -42,7 +42,7 @@ func holdForTest(tx *txn.Tx, command *orrerypb.HoldForTest) *orrerypb.Answer {
 		}
 		putTestHold(tx, command.GetTake())
 	case i < 0 && command.GetRenew() != "":
-		return apply.Refuse(orrery.NotFound, "the test run no longer holds its resources")
+		return apply.Refuse(check.NotFound, "the test run no longer holds its resources")
 	case i < 0, command.GetTake() != nil:
 		return apply.Unchanged()
 	case command.GetRenew() != "":
@@ -67,12 +67,12 @@ func checkTestHold(tx *txn.Tx, h *orrerypb.TestHold) *orrerypb.Answer {
 		}
 		capacity, ok := tx.State.Catalog.Capacity(name)
 		if ok && h.Uses[name] > capacity {
-			return apply.Refuse(orrery.Conflict,
+			return apply.Refuse(check.Conflict,
 				"job %q uses %d of %s, but its capacity is %d: use less, or raise that with orrery resource set %[3]s",
 				h.Job, h.Uses[name], name, capacity)
 		}
 		if used := attempts.ResourceInUse(tx.KV, tx.Meta, name); ok && used+h.Uses[name] > capacity {
-			return apply.Refuse(orrery.Conflict,
+			return apply.Refuse(check.Conflict,
 				"job %q uses %d of %s, and %d of %d are in use: test it when that is free; orrery resource queue %[3]s shows the holders",
 				h.Job, h.Uses[name], name, used, capacity)
 		}
@@ -82,7 +82,7 @@ func checkTestHold(tx *txn.Tx, h *orrerypb.TestHold) *orrerypb.Answer {
 		return tx.State.Catalog.Scope(other.Scope) != tx.State.Catalog.Scope(h.Scope)
 	})
 	if len(others) >= placement.MaxTestHolds {
-		return apply.Refuse(orrery.Conflict,
+		return apply.Refuse(check.Conflict,
 			"%d test runs already hold resources, the maximum: retry when one has ended", len(others))
 	}
 	return nil

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -13,7 +13,7 @@ import (
 // RefuseWithoutItems returns the refusal, with code Conflict, of a command that names items of an execution that has
 // none.
 func RefuseWithoutItems(x *txn.Execution) *orrerypb.Answer {
-	return apply.Refuse(orrery.Conflict,
+	return apply.Refuse(check.Conflict,
 		"execution %d has no items: it has not started, or its job has none of each, parallel and stop_after%s",
 		x.Id, adviseOnAbsent(x))
 }

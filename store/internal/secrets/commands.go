@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/teams"
 )
@@ -25,7 +26,7 @@ const (
 // Writer applies the [Commands].
 type Writer struct {
 	*apply.Context
-	Scopes *access.Scopes
+	Scopes *auth.Scopes
 	Teams  teams.Teams
 
 	JobScope func(uid uint64) string      // returns the scope of a job
@@ -47,7 +48,7 @@ var putCommand = apply.Declare(apply.Command[Writer, *orrerypb.PutSecret]{
 	Permit: func(w Writer, command *orrerypb.PutSecret) error {
 		scope, err := w.scopeAfter(command)
 		inFormerScope := w.checkWrite(command.Name, apply.NameTaken("secret", command.Name))
-		inNewScope := w.CheckRole(orrery.RoleWrite, scope, nil)
+		inNewScope := w.CheckRole(access.RoleWrite, scope, nil)
 		return cmp.Or(err, inFormerScope, inNewScope)
 	},
 	Apply: Writer.put,
@@ -61,7 +62,7 @@ func (w Writer) put(command *orrerypb.PutSecret) *orrerypb.Answer {
 	former := Load(w.KV, command.Name)
 	switch {
 	case former == nil && w.KV.Count(records.Secrets.Prefix) >= MaxSecrets:
-		return apply.Refuse(orrery.Conflict,
+		return apply.Refuse(check.Conflict,
 			"secret %q: the cluster has %d, which is the most it keeps; remove one that no job refers to",
 			command.Name, MaxSecrets)
 	case (former.GetAdmin() || command.Admin) && !w.Author.GetAdmin():
@@ -81,7 +82,7 @@ func (w Writer) put(command *orrerypb.PutSecret) *orrerypb.Answer {
 		}
 	}
 	if before := w.notifying(former); len(before) > len(w.notifying(secret)) {
-		return apply.Refuse(orrery.Conflict,
+		return apply.Refuse(check.Conflict,
 			"secret %q: the notify of scope %s refers to it, but could not use it; change that first",
 			secret.Name, apply.JoinNames(before))
 	}
@@ -102,12 +103,12 @@ func (w Writer) checkNewInScope(secret *orrerypb.SecretRecord) *orrerypb.Answer 
 	}
 	excluded := slices.DeleteFunc(users(w.KV, secret.Name), func(uid uint64) bool {
 		scope := w.JobScope(uid)
-		return !w.Rights.May(orrery.RoleRead, scope) || mayUse(w.Scopes, scope, secret)
+		return !w.Rights.May(access.RoleRead, scope) || mayUse(w.Scopes, scope, secret)
 	})
 	if len(excluded) == 0 {
 		return nil
 	}
-	return apply.Refuse(orrery.Conflict, "secret %q: these jobs refer to it, but could not use it: %s; "+
+	return apply.Refuse(check.Conflict, "secret %q: these jobs refer to it, but could not use it: %s; "+
 		"give it their scope, or list it in the secrets of that scope",
 		secret.Name, apply.JoinNames(w.JobNames(excluded)))
 }
@@ -115,7 +116,7 @@ func (w Writer) checkNewInScope(secret *orrerypb.SecretRecord) *orrerypb.Answer 
 // scopeAfter returns the scope that a secret has after it is set. The error says that the author must name one.
 func (w Writer) scopeAfter(command *orrerypb.PutSecret) (string, error) {
 	switch former := Load(w.KV, command.Name); {
-	case command.Scope == orrery.AllScopes:
+	case command.Scope == access.AllScopes:
 		return "", nil
 	case command.Scope != "":
 		return command.Scope, nil
@@ -128,7 +129,7 @@ func (w Writer) scopeAfter(command *orrerypb.PutSecret) (string, error) {
 var removeCommand = apply.Declare(apply.Command[Writer, *orrerypb.RemoveSecret]{
 	Since: feature.Secrets,
 	Permit: func(w Writer, command *orrerypb.RemoveSecret) error {
-		return w.checkWrite(command.Name, orrery.Errorf(orrery.NotFound, "no secret %q", command.Name))
+		return w.checkWrite(command.Name, check.Errorf(check.NotFound, "no secret %q", command.Name))
 	},
 	Apply: Writer.remove,
 	Audit: func(_ Writer, command *orrerypb.RemoveSecret, _ *orrerypb.Answer) *orrerypb.AuditRecord {
@@ -143,14 +144,14 @@ func (w Writer) remove(command *orrerypb.RemoveSecret) *orrerypb.Answer {
 	scopes := w.notifying(former)
 	switch {
 	case former == nil:
-		return apply.Refuse(orrery.NotFound, "no secret %q", command.Name)
+		return apply.Refuse(check.NotFound, "no secret %q", command.Name)
 	case former.Admin && !w.Author.GetAdmin():
 		return refuseUnlessAdmin(command.Name)
 	case len(jobs) > 0 && !command.Force:
-		return apply.Refuse(orrery.Conflict,
+		return apply.Refuse(check.Conflict,
 			"secret %q: jobs refer to it, and would fail without: %s", command.Name, apply.JoinNames(w.JobNames(jobs)))
 	case len(scopes) > 0 && !command.Force:
-		return apply.Refuse(orrery.Conflict,
+		return apply.Refuse(check.Conflict,
 			"secret %q: the notify of scope %s refers to it, and its messages would stop",
 			command.Name, apply.JoinNames(scopes))
 	}
@@ -169,11 +170,11 @@ func (w Writer) checkWrite(name string, errIfInvisible error) error {
 	case !isVisible(w.Scopes, w.Rights, secret):
 		return errIfInvisible
 	}
-	return w.CheckRole(orrery.RoleWrite, secret.Scope, nil)
+	return w.CheckRole(access.RoleWrite, secret.Scope, nil)
 }
 
 func refuseUnlessAdmin(name string) *orrerypb.Answer {
-	return apply.Refuse(orrery.Conflict,
+	return apply.Refuse(check.Conflict,
 		"secret %q is for jobs of admins alone: only with the scope admin is it set or removed", name)
 }
 

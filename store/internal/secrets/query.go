@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/peek"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -18,8 +18,8 @@ const jobsShown = 100
 // Query reads the secrets for one reader.
 type Query struct {
 	KV     *kv.Tx
-	Rights orrery.Rights
-	Scopes *access.Scopes
+	Rights access.Rights
+	Scopes *auth.Scopes
 
 	HidesJob func(uid uint64) bool // reports whether the reader may not see a job
 	JobName  func(uid uint64) string
@@ -54,7 +54,7 @@ func (q Query) List(req *orrerypb.ListSecretsRequest) (views []*orrerypb.SecretV
 }
 
 func (q Query) view(secret *orrerypb.SecretRecord) *orrerypb.SecretView {
-	hidesScope := func(scope string) bool { return !q.Rights.May(orrery.RoleRead, scope) }
+	hidesScope := func(scope string) bool { return !q.Rights.May(access.RoleRead, scope) }
 	jobs := slices.DeleteFunc(users(q.KV, secret.Name), q.HidesJob)
 	view := &orrerypb.SecretView{
 		Name:     secret.Name,

@@ -7,11 +7,12 @@ package secrets
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/receiver"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/peek"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -53,7 +54,7 @@ var receiverKeys = records.Secrets.Prefix + receiver.SecretPrefix
 
 // Sealed returns the sealed values of the named secrets for a job of a scope. A secret that is not set is missing, and
 // one that the job may not use is empty. admin says that an admin wrote the job. The result is nil if none is set.
-func Sealed(t *kv.Tx, scopes *access.Scopes, scope string, names []string, admin bool) (sealed map[string][]byte) {
+func Sealed(t *kv.Tx, scopes *auth.Scopes, scope string, names []string, admin bool) (sealed map[string][]byte) {
 	for _, name := range names {
 		secret := Load(t, name)
 		if secret == nil {
@@ -75,7 +76,7 @@ func Sealed(t *kv.Tx, scopes *access.Scopes, scope string, names []string, admin
 func CheckAuthor(c *apply.Context, names []string) *orrerypb.Answer {
 	for _, name := range names {
 		if Load(c.KV, name).GetAdmin() && !c.Author.GetAdmin() {
-			return apply.Refuse(orrery.Invalid, "secret %q is for jobs of admins alone: "+
+			return apply.Refuse(check.Invalid, "secret %q is for jobs of admins alone: "+
 				"expected one that may be used with the scope write, or a write with the scope admin", name)
 		}
 	}
@@ -83,19 +84,19 @@ func CheckAuthor(c *apply.Context, names []string) *orrerypb.Answer {
 }
 
 // mayUse reports whether the jobs of a scope may use a secret.
-func mayUse(scopes *access.Scopes, scope string, secret *orrerypb.SecretRecord) bool {
-	return orrery.MayUseSecret(scope, scopes.Scope(scope), secret.Name, secret.Scope)
+func mayUse(scopes *auth.Scopes, scope string, secret *orrerypb.SecretRecord) bool {
+	return access.MayUseSecret(scope, scopes.Scope(scope), secret.Name, secret.Scope)
 }
 
 // isVisible reports whether a reader may know of a secret: it belongs to one of the reader's scopes, or one of those
 // scopes lists it.
-func isVisible(scopes *access.Scopes, reader orrery.Rights, secret *orrerypb.SecretRecord) bool {
+func isVisible(scopes *auth.Scopes, reader access.Rights, secret *orrerypb.SecretRecord) bool {
 	lists := func(scope string) bool { return scopes.Scope(scope) != nil && mayUse(scopes, scope, secret) }
-	return reader.May(orrery.RoleRead, secret.Scope) || slices.ContainsFunc(reader.Where(orrery.RoleRead), lists)
+	return reader.May(access.RoleRead, secret.Scope) || slices.ContainsFunc(reader.Where(access.RoleRead), lists)
 }
 
 // notifying returns the scopes whose notify refers to a secret and may use it, by name; none for nil.
-func notifying(scopes *access.Scopes, secret *orrerypb.SecretRecord) (names []string) {
+func notifying(scopes *auth.Scopes, secret *orrerypb.SecretRecord) (names []string) {
 	if secret == nil || secret.Admin {
 		return nil
 	}

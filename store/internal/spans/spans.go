@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -69,8 +69,8 @@ func Total(s *orrerypb.Spans) (n int) {
 // Add records that an attempt took the duration ran: in succeeded if the outcome is a success, and otherwise in failed.
 // It may modify both histograms. As with append, the caller must store the results, which are in the order of the
 // arguments.
-func Add(succeeded, failed *orrerypb.Spans, outcome orrery.Outcome, ran time.Duration) (_, _ *orrerypb.Spans) {
-	if outcome == orrery.OutcomeSucceeded {
+func Add(succeeded, failed *orrerypb.Spans, outcome execution.Outcome, ran time.Duration) (_, _ *orrerypb.Spans) {
+	if outcome == execution.OutcomeSucceeded {
 		succeeded = addDuration(succeeded, ran)
 	} else {
 		failed = addDuration(failed, ran)

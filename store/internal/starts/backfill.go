@@ -6,8 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -30,7 +33,7 @@ import (
 // backfill ends.
 
 // maxBackfillDues is how many due times one backfill may run. It equals the number that one decision may fire.
-const maxBackfillDues = orrery.MaxFires
+const maxBackfillDues = schedule.MaxFires
 
 var startBackfillCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.StartBackfill]{
 	Since: feature.Dates,
@@ -44,7 +47,7 @@ var startBackfillCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.StartB
 		err := repairs.PermitForBackfill(tx, command.Request.GetRepairs())
 		// Each check records its scope for the audit row. The row names the first job, so that job is checked last.
 		for _, part := range slices.Backward(command.Jobs) {
-			err = cmp.Or(err, tx.CheckRoleOnJob(orrery.RoleRun, part.Job))
+			err = cmp.Or(err, tx.CheckRoleOnJob(access.RoleRun, part.Job))
 		}
 		return err
 	},
@@ -52,7 +55,7 @@ var startBackfillCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.StartB
 	Apply: startBackfill,
 	Audit: func(_ *txn.Tx, command *orrerypb.StartBackfill, answer *orrerypb.Answer) *orrerypb.AuditRecord {
 		request := command.Request
-		from, to := orrery.Date(request.GetFromDate()), orrery.Date(request.GetToDate())
+		from, to := schedule.Date(request.GetFromDate()), schedule.Date(request.GetToDate())
 		return &orrerypb.AuditRecord{
 			Action:    action.BackfillJob,
 			Job:       command.Jobs[0].Job,
@@ -69,7 +72,7 @@ var startBackfillCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.StartB
 // catch-ups.
 func startBackfill(tx *txn.Tx, command *orrerypb.StartBackfill) *orrerypb.Answer {
 	if len(command.Jobs) == 0 {
-		return apply.Refuse(orrery.Invalid, "a backfill without jobs; at least one is expected")
+		return apply.Refuse(check.Invalid, "a backfill without jobs; at least one is expected")
 	}
 	failed := command.Request.GetRepairs()
 	hasRuns := slices.ContainsFunc(command.Jobs, func(part *orrerypb.Backfill) bool { return len(part.DueNs) > 0 })
@@ -77,11 +80,11 @@ func startBackfill(tx *txn.Tx, command *orrerypb.StartBackfill) *orrerypb.Answer
 	for i, part := range command.Jobs {
 		j := tx.JobNamed(part.Job)
 		if j == nil {
-			return apply.Refuse(orrery.NotFound, "no job %q", part.Job)
+			return apply.Refuse(check.NotFound, "no job %q", part.Job)
 		}
 		mayBeEmpty := len(failed) > 0 || (hasRuns && len(leftOutOf(command.Request, i).GetDueNs()) > 0)
 		if n := len(part.DueNs); (n == 0 && !mayBeEmpty) || n > maxBackfillDues {
-			return apply.Refuse(orrery.Invalid, "a backfill of %q with %d due times; between 1 and %d are accepted",
+			return apply.Refuse(check.Invalid, "a backfill of %q with %d due times; between 1 and %d are accepted",
 				j.Name, n, maxBackfillDues)
 		}
 		jobs = append(jobs, j)
@@ -104,7 +107,7 @@ func startBackfill(tx *txn.Tx, command *orrerypb.StartBackfill) *orrerypb.Answer
 	}
 	for i, part := range command.Jobs {
 		for n, due := range part.DueNs {
-			x := tx.NewExecution(jobs[i], orrery.CauseBackfill)
+			x := tx.NewExecution(jobs[i], execution.CauseBackfill)
 			x.DueNs = due
 			x.Date = tx.NthDateToStore(part.Dates, n)
 			x.Given = part.Values
@@ -147,7 +150,7 @@ func makeRoomForBackfill(tx *txn.Tx, scope string) *orrerypb.Answer {
 	open, ended := limits.BackfillsByTeam(tx.State, tx.KV)
 	f := teams.FillOf(limits.CountByTeam(open), scope, limits.BackfillsKept)
 	if f.All >= limits.BackfillsKept {
-		return apply.Refuse(orrery.Conflict, "%d backfills are in progress, which is the limit; cancel one or wait",
+		return apply.Refuse(check.Conflict, "%d backfills are in progress, which is the limit; cancel one or wait",
 			limits.BackfillsKept)
 	}
 	refused := tx.State.Teams().CheckShare(scope, f, 1, "backfills in progress", "cancel one or wait")
@@ -204,7 +207,7 @@ func checkRoleOnBackfill(tx *txn.Tx, b *orrerypb.BackfillRecord) (err error) {
 		return nil
 	}
 	for _, part := range slices.Backward(b.Jobs[:max(1, len(b.Request.GetNames()))]) {
-		err = cmp.Or(err, tx.CheckRole(orrery.RoleRun, tx.ScopeOf(part.Uid), nil))
+		err = cmp.Or(err, tx.CheckRole(access.RoleRun, tx.ScopeOf(part.Uid), nil))
 	}
 	return err
 }
@@ -216,9 +219,9 @@ func cancelBackfill(tx *txn.Tx, command *orrerypb.CancelBackfill) *orrerypb.Answ
 	b := load.Backfill(tx.KV, command.Id)
 	switch {
 	case b == nil:
-		return apply.Refuse(orrery.NotFound, "no backfill %d", command.Id)
+		return apply.Refuse(check.NotFound, "no backfill %d", command.Id)
 	case b.Open == 0:
-		return apply.Refuse(orrery.Conflict, "backfill %d has ended", command.Id)
+		return apply.Refuse(check.Conflict, "backfill %d has ended", command.Id)
 	case tx.Knob("cancel-reaches-all"):
 		return life.CancelBackfill(tx, b, nil, command.Running)
 	}

@@ -5,7 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
@@ -32,19 +34,19 @@ func PlanBackfill(
 		case def.Schedule == nil:
 			return nil, def.Unreadable
 		case slices.Index(request.Names, name) < i:
-			return nil, orrery.Invalidf("backfill: job %q is listed twice", name)
-		case request.Parallel > 1 && defs.OverlapOf(def, true) != orrery.OverlapAllow:
-			return nil, orrery.Invalidf("backfill of %q: parallel %d needs overlap: allow", name, request.Parallel)
+			return nil, check.Invalidf("backfill: job %q is listed twice", name)
+		case request.Parallel > 1 && defs.OverlapOf(def, true) != job.OverlapAllow:
+			return nil, check.Invalidf("backfill of %q: parallel %d needs overlap: allow", name, request.Parallel)
 		}
 		dues, err := backfillDues(def, request, now)
 		if err != nil {
-			return nil, orrery.Invalidf("backfill of %q: %v", name, err)
+			return nil, check.Invalidf("backfill of %q: %v", name, err)
 		}
 		leftOut := leftOutOf(request, i).GetDueNs()
 		dues = slices.DeleteFunc(dues, func(due time.Time) bool { return slices.Contains(leftOut, wire.Nanos(due)) })
 		total += len(dues)
 		if total > maxBackfillDues {
-			return nil, orrery.Invalidf(
+			return nil, check.Invalidf(
 				"backfill: the jobs have more than %d due times together; expected fewer jobs or dates",
 				maxBackfillDues,
 			)
@@ -73,16 +75,16 @@ func backfillDues(def *defs.Definition, request *orrerypb.StartBackfillRequest, 
 	if hasRepairs && len(request.Dates) == 0 {
 		return nil, nil
 	}
-	s, from := def.Schedule, orrery.Date(request.FromDate)
+	s, from := def.Schedule, schedule.Date(request.FromDate)
 	// For dates before the job was created, an @every schedule is extended backwards at the same interval.
 	if from < s.DateOf(wire.Time(def.Record.CreatedNs)) {
 		s = s.Reaching((from - 1).Start(s.Zone()))
 	}
-	dues, err := s.Backfill(from, orrery.Date(request.ToDate), now)
+	dues, err := s.Backfill(from, schedule.Date(request.ToDate), now)
 	if err != nil || len(request.Dates) == 0 {
 		return dues, err
 	}
-	isPartial := map[orrery.Date]bool{}
+	isPartial := map[schedule.Date]bool{}
 	for _, due := range dues {
 		isPartial[s.DateOf(due)] = isPartial[s.DateOf(due)] || slices.Contains(request.OnlyDueNs, wire.Nanos(due))
 	}
@@ -91,7 +93,7 @@ func backfillDues(def *defs.Definition, request *orrerypb.StartBackfillRequest, 
 		return isLeftOut || !slices.Contains(request.Dates, int32(s.DateOf(due)))
 	})
 	if len(dues) == 0 && !hasRepairs {
-		return nil, orrery.Invalidf("none of the %d dates has a due time", len(request.Dates))
+		return nil, check.Invalidf("none of the %d dates has a due time", len(request.Dates))
 	}
 	return dues, nil
 }
@@ -107,7 +109,7 @@ func leftOutOf(request *orrerypb.StartBackfillRequest, i int) *orrerypb.Backfill
 // valuesFor returns the part of a backfill's given values that goes to the job def. It leaves out the parameters that
 // only other jobs of the backfill declare. A name that no job declares stays, so that validation reports it.
 func valuesFor(def *defs.Definition, jobs []*defs.Definition, all *orrerypb.Values) *orrerypb.Values {
-	given := orrery.Given{Values: maps.Clone(all.GetPlain()), Sealed: maps.Clone(all.GetSealed())}
+	given := job.Given{Values: maps.Clone(all.GetPlain()), Sealed: maps.Clone(all.GetSealed())}
 	for _, other := range jobs {
 		if other == nil {
 			continue

@@ -4,8 +4,12 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -34,7 +38,7 @@ import (
 var bookCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Book]{
 	Since: feature.Bookings,
 	Permit: func(tx *txn.Tx, command *orrerypb.Book) error {
-		return tx.CheckRoleOnJob(orrery.RoleRun, command.Request.GetName())
+		return tx.CheckRoleOnJob(access.RoleRun, command.Request.GetName())
 	},
 	Apply: book,
 	Audit: func(tx *txn.Tx, command *orrerypb.Book, answer *orrerypb.Answer) *orrerypb.AuditRecord {
@@ -57,7 +61,7 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 	request := command.Request
 	j := tx.JobNamed(request.GetName())
 	if j == nil || (request.Uid != 0 && request.Uid != j.Uid) {
-		return apply.Refuse(orrery.NotFound, "no job %q", request.GetName())
+		return apply.Refuse(check.NotFound, "no job %q", request.GetName())
 	}
 	key, former := formerBooking(tx, j, request)
 	answer := &orrerypb.Answer{Uid: j.Uid, Version: j.Version, Key: key, Execution: former.GetExecution()}
@@ -74,7 +78,7 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 		return refused
 	}
 	if isOfRemovedTrigger(tx, j, request) && !tx.Knob("book-without-trigger") {
-		return apply.Refuse(orrery.NotFound, "job %q no longer has a trigger for %.200q", j.Name, request.Source)
+		return apply.Refuse(check.NotFound, "job %q no longer has a trigger for %.200q", j.Name, request.Source)
 	}
 	b := &orrerypb.Booking{
 		AtNs: cmp.Or(request.AtNs, tx.At), Dated: request.AtNs != 0, Date: command.Date,
@@ -101,10 +105,10 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 	}
 	switch {
 	case life.IsOver(tx, j):
-		return apply.Refuse(orrery.Conflict, "job %q has expired or is over, and runs no more", j.Name)
+		return apply.Refuse(check.Conflict, "job %q has expired or is over, and runs no more", j.Name)
 	case request.NeedsRoom && !startsNow && !b.Held:
 		return &orrerypb.Answer{
-			Code:   string(orrery.Unavailable),
+			Code:   string(check.Unavailable),
 			Text:   "the job cannot start another run now",
 			NoRoom: true,
 		}
@@ -113,7 +117,7 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 	}
 	if former == nil {
 		if !MakeSpaceForBooking(tx) {
-			return apply.Refuse(orrery.Conflict,
+			return apply.Refuse(check.Conflict,
 				"%d bookings have not run yet, which is the most the cluster keeps; cancel some, or wait",
 				tx.KV.Count(records.Bookings.Prefix))
 		}
@@ -124,9 +128,9 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 	bookings.Set(tx, j, key, b)
 	booked := &orrerypb.Event{Kind: event.Booked, Name: key, DueNs: b.AtNs}
 	if replaces {
-		booked.Reason = string(orrery.ReasonReplaced)
+		booked.Reason = string(execution.ReasonReplaced)
 	} else if b.Held {
-		booked.Reason = string(orrery.ReasonRestored)
+		booked.Reason = string(execution.ReasonRestored)
 	}
 	tx.EmitJob(j, booked)
 	history.ArchiveBooking(tx, j, key, b)
@@ -145,7 +149,7 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 // up that only stands for the booking.
 func wasInterrupted(tx *txn.Tx, b *orrerypb.Booking) bool {
 	x := tx.Execution(b.Continues)
-	standsIn := tx.Has(feature.RestoredWork) && x != nil && x.Outcome == uint32(orrery.OutcomeSkipped)
+	standsIn := tx.Has(feature.RestoredWork) && x != nil && x.Outcome == uint32(execution.OutcomeSkipped)
 	return b.Continues != 0 && !standsIn
 }
 
@@ -163,21 +167,23 @@ func holdInPlaceOf(tx *txn.Tx, j *txn.Job, key string, b, former *orrerypb.Booki
 
 // AnnounceBooking tells the leader of a waiting booking that no request has made, so that it starts on time.
 func AnnounceBooking(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) {
-	tx.EmitJob(j, &orrerypb.Event{Kind: event.Booked, Name: key, DueNs: b.AtNs, Reason: string(orrery.ReasonRestored)})
+	tx.EmitJob(
+		j, &orrerypb.Event{Kind: event.Booked, Name: key, DueNs: b.AtNs, Reason: string(execution.ReasonRestored)},
+	)
 }
 
 // isOfRemovedTrigger reports whether a member books a file or a message for a trigger that the job no longer has. A
 // member that was cut off during the edit still watches for it.
 func isOfRemovedTrigger(tx *txn.Tx, j *txn.Job, request *orrerypb.BookRequest) bool {
-	isFromWatcher := request.Uid != 0 && request.Source != "" && request.Source != orrery.TriggerCall
+	isFromWatcher := request.Uid != 0 && request.Source != "" && request.Source != option.TriggerCall
 	if !isFromWatcher || !tx.Has(feature.RemovedTriggers) {
 		return false
 	}
-	return !slices.ContainsFunc(j.Def.Job.Triggers, func(t orrery.Trigger) bool {
+	return !slices.ContainsFunc(j.Def.Job.Triggers, func(t job.Trigger) bool {
 		if request.Member != "" {
-			return t.Kind == orrery.TriggerFile && t.Selects(request.Source)
+			return t.Kind == option.TriggerFile && t.Selects(request.Source)
 		}
-		return t.Kind != orrery.TriggerFile && t.Kind != orrery.TriggerCall
+		return t.Kind != option.TriggerFile && t.Kind != option.TriggerCall
 	})
 }
 
@@ -202,7 +208,7 @@ func MakeSpaceForBooking(tx *txn.Tx) bool {
 var cancelBookingCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.CancelBooking]{
 	Since: feature.Bookings,
 	Permit: func(tx *txn.Tx, command *orrerypb.CancelBooking) error {
-		return tx.CheckRoleOnJob(orrery.RoleRun, command.Job)
+		return tx.CheckRoleOnJob(access.RoleRun, command.Job)
 	},
 	Apply: cancelBooking,
 	Audit: func(_ *txn.Tx, command *orrerypb.CancelBooking, _ *orrerypb.Answer) *orrerypb.AuditRecord {
@@ -215,14 +221,14 @@ var cancelBookingCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Cancel
 func cancelBooking(tx *txn.Tx, command *orrerypb.CancelBooking) *orrerypb.Answer {
 	j := tx.JobNamed(command.Job)
 	if j == nil {
-		return apply.Refuse(orrery.NotFound, "no job %q", command.Job)
+		return apply.Refuse(check.NotFound, "no job %q", command.Job)
 	}
 	b := load.Booking(tx.KV, j.Uid, command.Key)
 	switch {
 	case b == nil:
-		return apply.Refuse(orrery.NotFound, "job %q has no booking %q", j.Name, command.Key)
+		return apply.Refuse(check.NotFound, "job %q has no booking %q", j.Name, command.Key)
 	case b.Execution != 0:
-		return apply.Refuse(orrery.Conflict, "booking %q has become execution %d", command.Key, b.Execution)
+		return apply.Refuse(check.Conflict, "booking %q has become execution %d", command.Key, b.Execution)
 	case b.Outcome != 0:
 		return &orrerypb.Answer{Uid: j.Uid, Version: j.Version}
 	}

@@ -3,8 +3,10 @@ package starts
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
@@ -51,11 +53,11 @@ func standsForFile(tx *txn.Tx, j *txn.Job, b *orrerypb.Booking, request *orreryp
 
 // isOfFile reports whether a request has the two keys of a file, and the state keeps both.
 func isOfFile(tx *txn.Tx, request *orrerypb.BookRequest) bool {
-	return request.Member != "" && orrery.IsFileKey(request.OtherKey) && tx.Has(feature.RemovedTriggers)
+	return request.Member != "" && job.IsFileKey(request.OtherKey) && tx.Has(feature.RemovedTriggers)
 }
 
 func runsOnAll(tx *txn.Tx, j *txn.Job) bool {
-	return j.Def.Job.Placement(tx.State.Config()).Targets == orrery.TargetsAll
+	return j.Def.Job.Placement(tx.State.Config()).Targets == placement.TargetsAll
 }
 
 // maxSeenBy limits how many members a booking lists as having seen its file. It is high enough that some of the members
@@ -69,7 +71,7 @@ func addSeenBy(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking, member s
 	if member == "" || len(b.SeenBy) == 0 || len(b.SeenBy) >= maxSeenBy || slices.Contains(b.SeenBy, member) {
 		return false
 	}
-	hasSucceeded := b.Outcome == uint32(orrery.OutcomeSucceeded)
+	hasSucceeded := b.Outcome == uint32(execution.OutcomeSucceeded)
 	if hasSucceeded && !tx.Has(feature.RemovedTriggers) {
 		return false
 	}

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
@@ -46,7 +48,7 @@ const (
 var settleHeldCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.SettleHeld]{
 	Since: feature.Restores,
 	Permit: func(tx *txn.Tx, command *orrerypb.SettleHeld) error {
-		return tx.CheckRoleOnJob(orrery.RoleRun, command.Job)
+		return tx.CheckRoleOnJob(access.RoleRun, command.Job)
 	},
 	Apply: settleHeld,
 	Audit: func(_ *txn.Tx, command *orrerypb.SettleHeld, answer *orrerypb.Answer) *orrerypb.AuditRecord {
@@ -72,7 +74,7 @@ func settleHeld(tx *txn.Tx, command *orrerypb.SettleHeld) *orrerypb.Answer {
 	case b == nil:
 		return apply.Refusal(answers.NoBooking(j.Name, command.Key))
 	case !b.Held:
-		return apply.Refuse(orrery.Conflict, "booking %q is not held by a restore", command.Key)
+		return apply.Refuse(check.Conflict, "booking %q is not held by a restore", command.Key)
 	}
 	for i, key := range keys {
 		b := load.Booking(tx.KV, j.Uid, key)
@@ -103,7 +105,7 @@ func earliestHeld(t *kv.Tx, uid uint64) (keys []string) {
 // processed before a restore erased the record of that. It leaves requests and calls to [mayBeInUnreadArchive].
 func mayHaveRunBeforeRestore(tx *txn.Tx, j *txn.Job, request *orrerypb.BookRequest) bool {
 	switch {
-	case j.DoubtUntilNs == 0, request.Source == "", request.Source == orrery.TriggerCall, request.IsNew:
+	case j.DoubtUntilNs == 0, request.Source == "", request.Source == option.TriggerCall, request.IsNew:
 		return false
 	case request.ArrivedNs == 0:
 		return tx.At <= facts.AddCapped(j.DoubtUntilNs, int64(doubtWithoutArrival))
@@ -114,6 +116,6 @@ func mayHaveRunBeforeRestore(tx *txn.Tx, j *txn.Job, request *orrerypb.BookReque
 // mayBeInUnreadArchive reports whether a new booking must be held until the archive of a restore is read, because its
 // request or call may repeat a key that only that archive knows.
 func mayBeInUnreadArchive(tx *txn.Tx, request *orrerypb.BookRequest) bool {
-	isAskedFor := request.Source == "" || request.Source == orrery.TriggerCall
+	isAskedFor := request.Source == "" || request.Source == option.TriggerCall
 	return tx.Meta.Restored.GetUnread().GetHoldsKeys() && isAskedFor && !request.IsNew
 }

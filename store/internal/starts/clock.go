@@ -3,7 +3,7 @@ package starts
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/restore"
@@ -79,7 +79,7 @@ func SetClock(tx *txn.Tx, command *orrerypb.SetClock) *orrerypb.Answer {
 		for i, slot := range tx.Slots(x) {
 			move(&slot.BackoffSetNs)
 			a := facts.LastAttempt(slot)
-			if a != nil && tx.Has(feature.FiredOnce) && slot.State == uint32(orrery.StateRunning) && x.Elsewhere {
+			if a != nil && tx.Has(feature.FiredOnce) && slot.State == uint32(execution.StateRunning) && x.Elsewhere {
 				// The run time of a job elsewhere is the difference between the stamps of two pings.
 				move(&a.Result.StartedNs)
 			}

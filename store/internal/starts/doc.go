@@ -24,9 +24,4 @@
 // Only the leader computes due times and dates, for example with [PlanBackfill] and [PlanRerun]; the commands check and
 // record them. Whether a new execution starts at once or waits is decided by package life, and repairs belong to
 // package repairs. Begin reading with the function fire and with [applyDecision].
-//
-// The package assigns these fields of ExecutionRecord, in stored records or in copies:
-//
-//	Author ByIndex Chosen Date DueNs FirstCreatedNs Given Members OwnDate
-//	PartOfList Pause RequestId Rerun Revision RunId SeenBy SkippedToNs Total
 package starts

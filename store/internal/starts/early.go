@@ -4,7 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -29,7 +30,7 @@ import (
 const maxExamined = 100_000
 
 // PlanRerun returns the command that repeats the early runs of a job. Early runs whose due times have passed by now
-// become a backfill, which is limited to the latest [orrery.MaxFires] due times. PlanRerun fails only if the job's
+// become a backfill, which is limited to the latest [schedule.MaxFires] due times. PlanRerun fails only if the job's
 // schedule cannot be parsed.
 func PlanRerun(def *defs.Definition, j *orrerypb.JobState, now time.Time) (*orrerypb.RerunEarly, error) {
 	if def.Schedule == nil {
@@ -69,7 +70,7 @@ func PlanRerun(def *defs.Definition, j *orrerypb.JobState, now time.Time) (*orre
 var rerunEarlyCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.RerunEarly]{
 	Since: feature.FiredOnce,
 	Permit: func(tx *txn.Tx, command *orrerypb.RerunEarly) error {
-		return tx.CheckRoleOnJob(orrery.RoleRun, command.Job)
+		return tx.CheckRoleOnJob(access.RoleRun, command.Job)
 	},
 	Apply: rerunEarly,
 	Audit: func(_ *txn.Tx, command *orrerypb.RerunEarly, answer *orrerypb.Answer) *orrerypb.AuditRecord {
@@ -87,13 +88,13 @@ var rerunEarlyCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.RerunEarl
 func rerunEarly(tx *txn.Tx, command *orrerypb.RerunEarly) *orrerypb.Answer {
 	j := tx.JobNamed(command.Job)
 	if j == nil {
-		return apply.Refuse(orrery.NotFound, "no job %q", command.Job)
+		return apply.Refuse(check.NotFound, "no job %q", command.Job)
 	}
 	if refused := tx.CheckJobVersion(command.Job, j, 0, command.Base); refused != nil {
 		return refused
 	}
 	if !dues.RecentlyEarly(j.JobState, tx.At) {
-		return apply.Refuse(orrery.Conflict, "job %q has no early runs to repeat", j.Name)
+		return apply.Refuse(check.Conflict, "job %q has no early runs to repeat", j.Name)
 	}
 	_, ahead := fired.Spans(j.Early).Split(tx.At)
 	if len(ahead) > 0 && (ahead[0].FromNs <= tx.Meta.LastAtNs || tx.CatalogChanged) {

@@ -3,8 +3,9 @@ package starts
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -125,10 +126,10 @@ func applyDecision(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision, members []*orre
 		tx.RecheckFinishBy(j, 0)
 	}
 	for i, fire := range d.Fires {
-		cause, isNew := orrery.CauseScheduled, dues.TryFire(tx, j, previous, fire.DueNs)
+		cause, isNew := execution.CauseScheduled, dues.TryFire(tx, j, previous, fire.DueNs)
 		previous = fire.DueNs
 		if fire.CatchUp {
-			cause = orrery.CauseCatchUp
+			cause = execution.CauseCatchUp
 		}
 		// After the cluster's time has stepped back, the head can reach a due time that has fired already.
 		if !isNew {
@@ -173,7 +174,7 @@ func nextOnSameDate(d *orrerypb.Decision, i int) int64 {
 }
 
 // newScheduledRun returns a new execution for a due time. The caller must admit or close it.
-func newScheduledRun(tx *txn.Tx, j *txn.Job, cause orrery.CauseKind, due *orrerypb.FireTime) *txn.Execution {
+func newScheduledRun(tx *txn.Tx, j *txn.Job, cause execution.CauseKind, due *orrerypb.FireTime) *txn.Execution {
 	x := tx.NewExecution(j, cause)
 	x.DueNs, x.Date = due.DueNs, tx.DateToStore(due.Date)
 	if due.SharesDate {
@@ -193,7 +194,7 @@ func Pass(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision) {
 // for it. next becomes the head.
 func SkipInDoubt(tx *txn.Tx, j *txn.Job, due *orrerypb.FireTime, next int64) *txn.Execution {
 	applyDecision(tx, j, &orrerypb.Decision{DueNs: due.DueNs, NextNs: next}, nil)
-	x := newScheduledRun(tx, j, orrery.CauseScheduled, due)
+	x := newScheduledRun(tx, j, execution.CauseScheduled, due)
 	life.SkipInDoubt(tx, j, x)
 	return x
 }
@@ -222,22 +223,22 @@ func skipsOnlyFired(j *txn.Job, d *orrerypb.Decision) bool {
 
 // recordSkipped records all due times that d skips as one skipped execution, which starts no dependent job.
 func recordSkipped(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision) {
-	x := tx.NewExecution(j, orrery.CauseScheduled)
+	x := tx.NewExecution(j, execution.CauseScheduled)
 	x.DueNs = d.SkippedFromNs
 	x.SkippedToNs = d.SkippedToNs
 	x.Pause = d.SkippedPause
 	// The due times are not reported as missed if a catch-up or a person's run replaces them, if the job runs outside
 	// the cluster, or if a pause or a restore has skipped them on purpose.
 	isReplaced := catchesUpOnce(j, d) || owed.IsSkipMadeUp(tx, j, d)
-	if !isReplaced && !x.Elsewhere && x.Pause == "" && d.SkippedReason != string(orrery.ReasonRestored) {
-		alerts.ReportMissed(tx, j, x, orrery.Reason(d.SkippedReason))
+	if !isReplaced && !x.Elsewhere && x.Pause == "" && d.SkippedReason != string(execution.ReasonRestored) {
+		alerts.ReportMissed(tx, j, x, execution.Reason(d.SkippedReason))
 	}
-	life.Close(tx, x, orrery.OutcomeSkipped, orrery.Reason(d.SkippedReason))
+	life.Close(tx, x, execution.OutcomeSkipped, execution.Reason(d.SkippedReason))
 	owed.TrackSkippedDates(tx, j, x, d.SkippedDates)
 }
 
 // catchesUpOnce reports whether the job has "misfire: once", and d fires the one catch-up that replaces all skipped due
 // times.
 func catchesUpOnce(j *txn.Job, d *orrerypb.Decision) bool {
-	return j.Def.Job.Misfire == orrery.MisfireOnce && len(d.Fires) > 0 && d.Fires[0].CatchUp
+	return j.Def.Job.Misfire == schedule.MisfireOnce && len(d.Fires) > 0 && d.Fires[0].CatchUp
 }

@@ -3,12 +3,15 @@ package starts
 import (
 	"cmp"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
@@ -21,7 +24,7 @@ import (
 func runManually(tx *txn.Tx, command *orrerypb.Manual) *orrerypb.Answer {
 	j := tx.JobNamed(command.Job)
 	if j == nil {
-		return apply.Refuse(orrery.NotFound, "no job %q", command.Job)
+		return apply.Refuse(check.NotFound, "no job %q", command.Job)
 	}
 	if command.Unknown && tx.Has(feature.Values) {
 		return apply.Outdated("job %q was created while its run was computed", j.Name)
@@ -31,9 +34,9 @@ func runManually(tx *txn.Tx, command *orrerypb.Manual) *orrerypb.Answer {
 	}
 	plan, err := planChosen(tx, &j.Def.Job, command.Items)
 	if err != nil {
-		return apply.Refuse(orrery.Invalid, "job %q: %v", j.Name, err)
+		return apply.Refuse(check.Invalid, "job %q: %v", j.Name, err)
 	}
-	x := tx.NewExecution(j, orrery.CauseManual)
+	x := tx.NewExecution(j, execution.CauseManual)
 	if len(plan.Items) > 0 {
 		limitToChosen(x, plan)
 	}
@@ -51,7 +54,7 @@ func runManually(tx *txn.Tx, command *orrerypb.Manual) *orrerypb.Answer {
 // It returns nil for every other job.
 func refuseDisabled(j *txn.Job) *orrerypb.Answer {
 	if defs.IsDkronCompatible(j.Def) && j.Disabled && len(j.Def.Job.Needs) == 0 {
-		return apply.Refuse(orrery.NotFound, "job %q is disabled; with compat: dkron it must be enabled to run", j.Name)
+		return apply.Refuse(check.NotFound, "job %q is disabled; with compat: dkron it must be enabled to run", j.Name)
 	}
 	return nil
 }
@@ -60,7 +63,7 @@ func refuseDisabled(j *txn.Job) *orrerypb.Answer {
 // anonymous or the state's version records none. The result has only the author's identity, because a backfill repeats
 // it in every execution. The audit log has the details.
 func starter(tx *txn.Tx) *orrerypb.Author {
-	if tx.Author.GetWho() == "" || tx.Author.Way == access.WayAnonymous || !tx.Has(feature.Starter) {
+	if tx.Author.GetWho() == "" || tx.Author.Way == auth.WayAnonymous || !tx.Has(feature.Starter) {
 		return nil
 	}
 	if tx.Has(feature.Approvals) {
@@ -74,16 +77,16 @@ func starter(tx *txn.Tx) *orrerypb.Author {
 //
 // If the job's definition has a fixed list, each name must be in the list, and keeps its index: choosing c from [a, b,
 // c] runs item 2 of a list of three. For any other job, the names themselves form the list.
-func planChosen(tx *txn.Tx, job *orrery.Job, names []string) (chains.ItemPlan, error) {
+func planChosen(tx *txn.Tx, j *job.Job, names []string) (chains.ItemPlan, error) {
 	if len(names) == 0 {
 		return chains.ItemPlan{}, nil
 	}
-	onAll := job.Placement(tx.State.Config()).Targets == orrery.TargetsAll && tx.Has(feature.LeftOut)
-	if !job.FansOut() && !onAll {
-		return chains.ItemPlan{}, orrery.Invalidf(
+	onAll := j.Placement(tx.State.Config()).Targets == placement.TargetsAll && tx.Has(feature.LeftOut)
+	if !j.FansOut() && !onAll {
+		return chains.ItemPlan{}, check.Invalidf(
 			"it has no items, as it has none of each, parallel and stop_after, and does not run on all members")
 	}
-	each := job.Each
+	each := j.Each
 	if each.IsZero() || each.From != "" {
 		each.From = ""
 		each.List = withoutRepeats(names)
@@ -97,7 +100,7 @@ func planChosen(tx *txn.Tx, job *orrery.Job, names []string) (chains.ItemPlan, e
 		all = append(all, &orrerypb.ItemRow{Index: uint32(i), Text: text})
 	}
 	rows, err := items.FindAll(all, names)
-	plan := chains.ItemPlan{Total: len(texts), ByIndex: !orrery.KeyedByText(texts)}
+	plan := chains.ItemPlan{Total: len(texts), ByIndex: !job.KeyedByText(texts)}
 	for _, row := range rows {
 		plan.Items = append(plan.Items, &orrerypb.Item{Index: row.Index, Text: row.Text})
 	}

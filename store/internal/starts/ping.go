@@ -5,7 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
@@ -47,7 +48,7 @@ const (
 var pingCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Ping]{
 	Since: feature.Pings,
 	Permit: func(tx *txn.Tx, command *orrerypb.Ping) error {
-		return tx.CheckRole(orrery.RolePing, tx.ScopeOf(command.Base.GetUid()), nil)
+		return tx.CheckRole(access.RolePing, tx.ScopeOf(command.Base.GetUid()), nil)
 	},
 	Apply:   ping,
 	NoAudit: apply.Routine,
@@ -79,7 +80,7 @@ func ping(tx *txn.Tx, command *orrerypb.Ping) *orrerypb.Answer {
 	}
 	x := runningElsewhere(tx, j, p.RunId)
 	if p.GetStart() && x != nil {
-		life.EndElsewhere(tx, x, orrery.OutcomeLost, orrery.ReasonReplaced)
+		life.EndElsewhere(tx, x, execution.OutcomeLost, execution.ReasonReplaced)
 		x = nil
 	}
 	if x == nil && !p.GetLog() {
@@ -167,14 +168,14 @@ func startElsewhere(tx *txn.Tx, j *txn.Job, command *orrerypb.Ping) *txn.Executi
 		if !j.Def.Job.Elsewhere() || j.Disabled || life.IsOver(tx, j) {
 			return nil
 		}
-		x = tx.NewExecution(j, orrery.CausePing)
+		x = tx.NewExecution(j, execution.CausePing)
 		x.Date = command.Date
 		owed.Mark(tx, j, x)
 		tx.EmitCreated(x)
 	}
 	if open := load.OpenIDs(tx.KV, j.Uid); len(open) >= maxRunsElsewhere {
 		if oldest := tx.Execution(open[0]); oldest.Elsewhere && oldest != x {
-			life.EndElsewhere(tx, oldest, orrery.OutcomeLost, orrery.ReasonReplaced)
+			life.EndElsewhere(tx, oldest, execution.OutcomeLost, execution.ReasonReplaced)
 		}
 	}
 	x.RunId = command.Request.RunId
@@ -207,10 +208,10 @@ func recordPing(tx *txn.Tx, x *txn.Execution, p *orrerypb.PingRequest) {
 		a.Result.ExitCode = int64(int32(p.GetExitCode()))
 	}
 	if !a.Result.Succeeded {
-		a.Result.Reason = string(orrery.ReasonExit)
+		a.Result.Reason = string(execution.ReasonExit)
 	}
 	if a.Result.StartedNs != 0 { // without a ping for the start, the run time is unknown
 		stats.RecordRunTime(tx, x, runs.OutcomeOf(a.Result), a.Result)
 	}
-	life.EndElsewhere(tx, x, runs.OutcomeOf(a.Result), orrery.Reason(a.Result.Reason))
+	life.EndElsewhere(tx, x, runs.OutcomeOf(a.Result), execution.Reason(a.Result.Reason))
 }

@@ -1,7 +1,7 @@
 package starts
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
@@ -37,7 +37,7 @@ func CheckSettle(tx *txn.Tx, j *txn.Job, settle *orrerypb.Decision, next, notBef
 		if len(settle.Fires) > 0 && tx.Meta.Paused {
 			return apply.Outdated("job %q: the scheduler was paused while the write was computed", j.Name)
 		}
-		if tx.Has(feature.Resumed) && settle.SkippedReason == string(orrery.ReasonPaused) &&
+		if tx.Has(feature.Resumed) && settle.SkippedReason == string(execution.ReasonPaused) &&
 			settle.SkippedPause == "" && !tx.Meta.Paused {
 			return apply.Outdated("job %q: the scheduler was resumed while the write was computed", j.Name)
 		}

@@ -1,7 +1,8 @@
 package starts
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
@@ -26,9 +27,9 @@ var triggerCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Trigger]{
 	Permit: func(tx *txn.Tx, command *orrerypb.Trigger) error {
 		switch cause := command.GetCause().(type) {
 		case *orrerypb.Trigger_Manual:
-			return tx.CheckRoleOnJob(orrery.RoleRun, cause.Manual.GetJob())
+			return tx.CheckRoleOnJob(access.RoleRun, cause.Manual.GetJob())
 		case *orrerypb.Trigger_Backfill:
-			return tx.CheckRoleOnJob(orrery.RoleRun, cause.Backfill.GetJob())
+			return tx.CheckRoleOnJob(access.RoleRun, cause.Backfill.GetJob())
 		}
 		return tx.CheckAdmin()
 	},
@@ -79,18 +80,18 @@ func runChild(tx *txn.Tx, key *orrerypb.OutboxKey) *orrerypb.Answer {
 	}
 	switch {
 	case j.Deleted:
-		life.Skip(tx, x, orrery.ReasonDeleted, 0)
+		life.Skip(tx, x, execution.ReasonDeleted, 0)
 	case j.Disabled:
-		life.Skip(tx, x, orrery.ReasonDisabled, 0)
+		life.Skip(tx, x, execution.ReasonDisabled, 0)
 	case life.IsOver(tx, j):
-		life.Skip(tx, x, orrery.ReasonOver, 0)
+		life.Skip(tx, x, execution.ReasonOver, 0)
 	case tx.Has(feature.StartsAt) && j.Def.Record.Job.StartsAtNs > tx.At:
-		life.Skip(tx, x, orrery.ReasonEarly, 0)
+		life.Skip(tx, x, execution.ReasonEarly, 0)
 	case tx.BackfillCancellation(x).GetRunning(), chains.FollowsCancel(x):
 		// A user has cancelled a parent of the execution, or its backfill together with the running executions. The
 		// execution ends as cancelled, so that a retry can still run it with the results of its parents.
 		tx.EmitCreated(x)
-		life.StopAttempts(tx, x, orrery.ReasonUser)
+		life.StopAttempts(tx, x, execution.ReasonUser)
 	case life.FollowsUnseenWork(tx, x):
 		life.SkipInDoubt(tx, j, x)
 	default:

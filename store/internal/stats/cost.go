@@ -1,8 +1,7 @@
 package stats
 
 import (
-	"github.com/orrery-scheduler/orrery"
-	executions "github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -32,8 +31,8 @@ func CountCost(tx *txn.Tx, x *txn.Execution, i int, result *orrerypb.Result) {
 }
 
 // plusCost returns a stored sum, which may be nil, combined with the cost of one more attempt.
-func plusCost(sum *orrerypb.Cost, cost orrery.Cost) *orrerypb.Cost {
-	return wire.FromCost(executions.AddCosts(wire.ToCost(sum), cost))
+func plusCost(sum *orrerypb.Cost, cost execution.Cost) *orrerypb.Cost {
+	return wire.FromCost(execution.AddCosts(wire.ToCost(sum), cost))
 }
 
 // largestProcess returns the memory of the largest process of a closed execution, in bytes, or 0 if no process was

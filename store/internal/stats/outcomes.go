@@ -3,8 +3,9 @@ package stats
 import (
 	"cmp"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/cache"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -17,8 +18,8 @@ import (
 // execution [IsOutdated]. It ignores skips, and executions that were [DroppedWithBackfill], because the job did not
 // run.
 func CountEnd(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
-	outcome := orrery.Outcome(x.Outcome)
-	if outcome == orrery.OutcomeSkipped || DroppedWithBackfill(tx, x) {
+	outcome := execution.Outcome(x.Outcome)
+	if outcome == execution.OutcomeSkipped || DroppedWithBackfill(tx, x) {
 		return
 	}
 	outdated := IsOutdated(tx, j, x)
@@ -42,7 +43,7 @@ func CountEnd(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	if errors > 0 {
 		j.LastErrorNs = tx.At
 	}
-	if errors > 0 && outcome != orrery.OutcomeSucceeded && !newerRunFailed && tx.Has(feature.SkipsApart) {
+	if errors > 0 && outcome != execution.OutcomeSucceeded && !newerRunFailed && tx.Has(feature.SkipsApart) {
 		j.LastFailure = x.Id
 	}
 	tx.SaveJob(j)
@@ -52,21 +53,21 @@ func CountEnd(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 // execution counts once. A job that follows Dkron's rules counts each attempt, so a success at the third attempt adds
 // one success and two errors. Skipped and cancelled executions add nothing.
 func counterIncrements(tx *txn.Tx, x *txn.Execution) (successes, errors uint64) {
-	switch outcome := orrery.Outcome(x.Outcome); {
-	case outcome == orrery.OutcomeSkipped, outcome == orrery.OutcomeCancelled:
+	switch outcome := execution.Outcome(x.Outcome); {
+	case outcome == execution.OutcomeSkipped, outcome == execution.OutcomeCancelled:
 	case defs.IsDkronCompatible(x.Def):
 		for _, slot := range x.Slots {
 			errors += uint64(slot.N)
-			if slot.Outcome == uint32(orrery.OutcomeSucceeded) {
+			if slot.Outcome == uint32(execution.OutcomeSucceeded) {
 				successes, errors = successes+1, errors-1
-			} else if slot.Outcome == uint32(orrery.OutcomeSkipped) && slot.N > 0 && tx.Has(feature.Holds) {
+			} else if slot.Outcome == uint32(execution.OutcomeSkipped) && slot.N > 0 && tx.Has(feature.Holds) {
 				errors-- // the slot's last attempt never started
 			}
 		}
-		if outcome != orrery.OutcomeSucceeded {
+		if outcome != execution.OutcomeSucceeded {
 			errors = max(errors, 1) // a deadline may end the execution before its first attempt
 		}
-	case outcome == orrery.OutcomeSucceeded:
+	case outcome == execution.OutcomeSucceeded:
 		successes = 1
 	default:
 		errors = 1
@@ -75,7 +76,7 @@ func counterIncrements(tx *txn.Tx, x *txn.Execution) (successes, errors uint64) 
 }
 
 // PartiallyFailed reports whether a closed execution counts as both a success and an error, because one of its
-// attempts succeeded and another failed. That is only possible for jobs with [orrery.CompatDkron].
+// attempts succeeded and another failed. That is only possible for jobs with [schedule.CompatDkron].
 func PartiallyFailed(tx *txn.Tx, x *txn.Execution) bool {
 	succeeded, failed := counterIncrements(tx, x)
 	return succeeded > 0 && failed > 0
@@ -83,8 +84,8 @@ func PartiallyFailed(tx *txn.Tx, x *txn.Execution) bool {
 
 // SpoilsSuccess reports whether a successful execution nevertheless does not satisfy a dependent job's need for
 // success, because the execution has [PartiallyFailed].
-func SpoilsSuccess(tx *txn.Tx, x *txn.Execution, need orrery.Need) bool {
-	return need.On == orrery.NeedSuccess && x.Outcome == uint32(orrery.OutcomeSucceeded) && PartiallyFailed(tx, x)
+func SpoilsSuccess(tx *txn.Tx, x *txn.Execution, need job.Need) bool {
+	return need.On == job.NeedSuccess && x.Outcome == uint32(execution.OutcomeSucceeded) && PartiallyFailed(tx, x)
 }
 
 // DroppedWithBackfill reports whether an execution never started because its whole backfill was cancelled. Such an
@@ -96,14 +97,14 @@ func DroppedWithBackfill(tx *txn.Tx, x *txn.Execution) bool {
 // CountDay adds an outcome to the cluster's counts for the day of the current command. Lost executions count as
 // failed, and skipped or cancelled ones not at all. Deleting a job or clearing its history does not reduce these
 // counts.
-func CountDay(tx *txn.Tx, outcome orrery.Outcome) {
+func CountDay(tx *txn.Tx, outcome execution.Outcome) {
 	if !tx.Has(feature.DayCounts) || tx.State.NoHistory {
 		return
 	}
 	switch outcome {
-	case orrery.OutcomeSucceeded:
+	case execution.OutcomeSucceeded:
 		dayCountAt(tx, tx.At).Succeeded++
-	case orrery.OutcomeFailed, orrery.OutcomeLost:
+	case execution.OutcomeFailed, execution.OutcomeLost:
 		dayCountAt(tx, tx.At).Failed++
 	}
 }

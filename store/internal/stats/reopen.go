@@ -1,7 +1,7 @@
 package stats
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/cache"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -54,7 +54,7 @@ func IsOutdated(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 // HasVerdict reports whether an execution has succeeded, has failed or was lost. Open, skipped and cancelled
 // executions have no verdict: they say nothing about whether the job works.
 func HasVerdict(x *txn.Execution) bool {
-	return facts.IsFailure(x.Outcome) || x.Outcome == uint32(orrery.OutcomeSucceeded)
+	return facts.IsFailure(x.Outcome) || x.Outcome == uint32(execution.OutcomeSucceeded)
 }
 
 // newerOutcome returns the outcome of the job's newest run with a verdict (see [HasVerdict]), even if that run has

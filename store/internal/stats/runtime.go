@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -23,10 +23,10 @@ const recentKept = 15
 // result without a start counts as zero. Lost and cancelled attempts are ignored, because they do not predict how long
 // the next run takes. If the job's median grows, the leader is asked to check the finish_by deadlines that depend on
 // the job.
-func RecordRunTime(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, result *orrerypb.Result) {
-	stopped := x.Cancelling != "" && facts.StoppedOutcome(x.Cancelling) == orrery.OutcomeCancelled
+func RecordRunTime(tx *txn.Tx, x *txn.Execution, outcome execution.Outcome, result *orrerypb.Result) {
+	stopped := x.Cancelling != "" && facts.StoppedOutcome(x.Cancelling) == execution.OutcomeCancelled
 	unneeded := tx.State.NoHistory && tx.Meta.FinishChecks == 0
-	if !tx.Has(feature.Spans) || unneeded || stopped || outcome == orrery.OutcomeLost {
+	if !tx.Has(feature.Spans) || unneeded || stopped || outcome == execution.OutcomeLost {
 		return
 	}
 	j, ran := tx.Job(x.Uid), time.Duration(0)
@@ -38,7 +38,7 @@ func RecordRunTime(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, result 
 		oldMedian = spans.Median(j.JobState)
 	}
 	j.Succeeded, j.Failed = spans.Add(j.Succeeded, j.Failed, outcome, ran)
-	if outcome == orrery.OutcomeSucceeded && tx.Has(feature.Holds) {
+	if outcome == execution.OutcomeSucceeded && tx.Has(feature.Holds) {
 		j.RecentMs = append(j.RecentMs[max(0, len(j.RecentMs)+1-recentKept):],
 			uint32(min(max(ran.Milliseconds(), 0), math.MaxUint32)))
 	}
@@ -55,7 +55,7 @@ func RecordUsualItems(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	var sum, n int64
 	for _, slot := range tx.Slots(x) {
 		result := facts.LastAttempt(slot).GetResult()
-		if result.GetStartedNs() != 0 && slot.Outcome != uint32(orrery.OutcomeCancelled) {
+		if result.GetStartedNs() != 0 && slot.Outcome != uint32(execution.OutcomeCancelled) {
 			sum, n = sum+max(result.FinishedNs-result.StartedNs, 0), n+1
 		}
 	}
@@ -80,9 +80,9 @@ func RunTimes(s *txn.State, j *orrerypb.JobState) (succeeded, failed *orrerypb.S
 					ran := time.Duration(a.GetResult().GetFinishedNs() - a.GetResult().GetStartedNs())
 					switch {
 					case a.GetResult().GetStartedNs() == 0:
-					case a.GetOutcome() == uint32(orrery.OutcomeSucceeded),
-						a.GetOutcome() == uint32(orrery.OutcomeFailed):
-						succeeded, failed = spans.Add(succeeded, failed, orrery.Outcome(a.GetOutcome()), ran)
+					case a.GetOutcome() == uint32(execution.OutcomeSucceeded),
+						a.GetOutcome() == uint32(execution.OutcomeFailed):
+						succeeded, failed = spans.Add(succeeded, failed, execution.Outcome(a.GetOutcome()), ran)
 					}
 				}
 			}

@@ -1,12 +1,13 @@
 // Package teams keeps one team from using up a table that all share. A table that drops rows when it is full takes them
-// from the team that has most. A table that refuses rows gives a team only its [orrery.Share] of what the others leave.
+// from the team that has most. A table that refuses rows gives a team only its [access.Share] of what the others leave.
 //
 // A team is a defined scope. Labels cost nothing to invent, so they count as one with what has no scope. Only those who
 // may write in the whole cluster add such rows, and they may fill a table.
 package teams
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -41,7 +42,7 @@ func OwnerOfAudit(row string) string {
 // Scopes are the defined scopes of a state.
 type Scopes interface {
 	Scoped() bool                    // whether there is one
-	Scope(name string) *orrery.Scope // nil: it is only a label
+	Scope(name string) *access.Scope // nil: it is only a label
 }
 
 // Teams are the teams of a state. The zero value is none: then no table is divided.
@@ -106,12 +107,12 @@ func FillOf(byScope map[string]int64, scope string, limit int64) Fill {
 func (f Fill) IsFull() bool { return f.All >= f.Limit }
 
 // MayBeScarce reports whether a team may have used its share of a table with so many rows.
-func MayBeScarce(rows, limit int64) bool { return rows >= orrery.Share(limit) }
+func MayBeScarce(rows, limit int64) bool { return rows >= access.Share(limit) }
 
 // Exceeds reports whether n more rows would take a scope beyond its share.
 func (t Teams) Exceeds(scope string, f Fill, n int64) bool {
 	others := f.All - f.Own
-	return n > 0 && t.Of(scope) != "" && f.Own+n > orrery.Share(f.Limit-others)
+	return n > 0 && t.Of(scope) != "" && f.Own+n > access.Share(f.Limit-others)
 }
 
 // CheckShare refuses n more rows beyond a scope's share, or returns nil. things names the rows, and cure says how to
@@ -120,7 +121,7 @@ func (t Teams) CheckShare(scope string, f Fill, n int64, things, cure string) *o
 	if !t.Exceeds(scope, f, n) {
 		return nil
 	}
-	return apply.Refuse(orrery.Conflict,
+	return apply.Refuse(check.Conflict,
 		"scope %s has %d of the %d %s that the cluster keeps, and must leave room for other scopes; %s",
 		scope, f.Own, f.Limit, things, cure)
 }

@@ -1,7 +1,7 @@
 package txn
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -28,5 +28,5 @@ func (tx *Tx) BackfillCancellation(x *Execution) *orrerypb.CancelBackfill {
 // CancelledWithBackfill reports whether an execution has the outcome cancelled, and the cancellation of its backfill
 // applies to it.
 func (tx *Tx) CancelledWithBackfill(x *Execution) bool {
-	return x.Outcome == uint32(orrery.OutcomeCancelled) && tx.BackfillCancellation(x) != nil
+	return x.Outcome == uint32(execution.OutcomeCancelled) && tx.BackfillCancellation(x) != nil
 }

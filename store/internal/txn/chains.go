@@ -1,7 +1,7 @@
 package txn
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -30,7 +30,7 @@ func (tx *Tx) TreeAndChildren(x *Execution) (*orrerypb.TreeRecord, []uint64) {
 	if work.TakerOf(x.ExecutionRecord) != 0 {
 		dependents = nil // they follow the execution that has taken over, and a clean-up must not run beside it
 	}
-	isGuess := x.Reason == string(orrery.ReasonRestored) && (tx.Restoring || !facts.HasSlots(x.ExecutionRecord))
+	isGuess := x.Reason == string(execution.ReasonRestored) && (tx.Restoring || !facts.HasSlots(x.ExecutionRecord))
 	if isGuess && tx.Has(feature.RestoredWork) {
 		dependents = nil // nobody knows the true outcome, so they follow the retry or the mark as done
 	}

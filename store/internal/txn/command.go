@@ -1,7 +1,7 @@
 package txn
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -32,7 +32,7 @@ func ChangedExecution(x *Execution) *orrerypb.Answer {
 func RefuseElsewhere(jobs ...*Job) *orrerypb.Answer {
 	for _, j := range jobs {
 		if defs.RunsElsewhere(j.Def) {
-			return apply.Refuse(orrery.Conflict,
+			return apply.Refuse(check.Conflict,
 				"job %q runs elsewhere and only reports here: start it on its machine, or give it another executor",
 				j.Name)
 		}
@@ -52,9 +52,9 @@ func (tx *Tx) CheckJobVersion(name string, j *Job, want uint64, base *orrerypb.J
 	}
 	switch {
 	case want != 0 && j == nil:
-		return apply.Refuse(orrery.Conflict, "job %q is gone; the write asked for its version %d", name, want)
+		return apply.Refuse(check.Conflict, "job %q is gone; the write asked for its version %d", name, want)
 	case want != 0 && want != version:
-		return apply.Refuse(orrery.Conflict, "job %q is at version %d; the write asked for version %d",
+		return apply.Refuse(check.Conflict, "job %q is at version %d; the write asked for version %d",
 			name, version, want)
 	case base.GetUid() != uid || base.GetVersion() != version:
 		return apply.Outdated("job %q changed while it was being written: it is at version %d now", name, version)

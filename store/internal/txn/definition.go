@@ -1,8 +1,8 @@
 package txn
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -52,4 +52,4 @@ func (s *State) Define(record *orrerypb.JobRecord) *defs.Definition {
 }
 
 // compat returns the cluster's compatibility mode, which applies to jobs that do not set their own.
-func (s *State) compat() orrery.Compat { return orrery.Compat(s.Meta.GetConfig().GetCompat()) }
+func (s *State) compat() schedule.Compat { return schedule.Compat(s.Meta.GetConfig().GetCompat()) }

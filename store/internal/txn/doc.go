@@ -17,9 +17,4 @@
 //
 // Instants are Unix nanoseconds, and 0 means none. The author is the user, token or worker that sent the current
 // command. A knob is a switch with which tests break one rule on purpose.
-//
-// The package assigns these fields of ExecutionRecord, in stored records or in copies:
-//
-//	Carried Elsewhere Members Others Parents Rank ReadyNs Slots State
-//	UnderQuota
 package txn

@@ -1,7 +1,7 @@
 package txn
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
@@ -87,7 +87,7 @@ func (tx *Tx) EmitClosed(x *Execution) {
 		Date:    x.Date,
 		Root:    x.Root,
 	}
-	if x.Outcome == uint32(orrery.OutcomeSkipped) {
+	if x.Outcome == uint32(execution.OutcomeSkipped) {
 		e.Kind = event.Skipped
 		e.SkippedToNs = x.SkippedToNs
 		e.Parent = x.Blocker

@@ -3,8 +3,10 @@ package txn
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -31,7 +33,7 @@ type Execution struct {
 
 // NewExecution creates an execution of a job's current version, with the next id. The execution is the root of its own
 // chain unless the caller sets Root. Nothing is indexed or written until the caller saves the execution.
-func (tx *Tx) NewExecution(j *Job, cause orrery.CauseKind) *Execution {
+func (tx *Tx) NewExecution(j *Job, cause execution.CauseKind) *Execution {
 	tx.Meta.LastExecution++
 	x := &Execution{Def: j.Def, ExecutionRecord: tx.Scratch.executions.take()}
 	*x.ExecutionRecord = orrerypb.ExecutionRecord{
@@ -133,7 +135,7 @@ func (tx *Tx) setCounts(x *Execution, to index.Counts) {
 }
 
 // Closed reports whether the execution has an outcome.
-func (x *Execution) Closed() bool { return x.Outcome != uint32(orrery.OutcomeNone) }
+func (x *Execution) Closed() bool { return x.Outcome != uint32(execution.OutcomeNone) }
 
 // FansOut reports whether the execution's job starts its slots a few at a time, as each, parallel and stop_after
 // demand. x.Def must not be nil.
@@ -144,22 +146,22 @@ func (x *Execution) FansOut() bool { return x.Def.Job.FansOut() }
 func (x *Execution) UsesResources() bool { return index.UsesResources(x.ExecutionRecord, x.Def) }
 
 // isCall reports whether the job's executor calls a server instead of starting a process.
-func (x *Execution) isCall() bool { return x.Def != nil && orrery.IsCall(x.Def.Job.Executor) }
+func (x *Execution) isCall() bool { return x.Def != nil && option.IsCall(x.Def.Job.Executor) }
 
 // IsAbandoned reports whether an attempt was lost because its member was deleted or has left without reporting a
 // result. The attempt's process may still be running, unless the expiry of a lease has stopped it. a may be nil.
 func (tx *Tx) IsAbandoned(a *orrerypb.AttemptRecord) bool {
-	return tx.Has(feature.Abandoned) && a.GetReason() == string(orrery.ReasonShutdown) && a.Result == nil
+	return tx.Has(feature.Abandoned) && a.GetReason() == string(execution.ReasonShutdown) && a.Result == nil
 }
 
 // WithEnd records the outcome of a closed execution for its date in a list of ends (see [facts.OutcomeBits]), and
 // returns the list, which it may modify in place. An execution that was ended because its ephemeral job had already
 // succeeded is ignored, so that it does not overwrite that success.
 func WithEnd(ends []uint32, x *Execution) []uint32 {
-	if x.Reason == string(orrery.ReasonOver) {
+	if x.Reason == string(execution.ReasonOver) {
 		return ends
 	}
-	i, found := facts.FindEnd(ends, orrery.Date(x.Date))
+	i, found := facts.FindEnd(ends, schedule.Date(x.Date))
 	if !found {
 		ends = slices.Insert(ends, i, 0)
 	}

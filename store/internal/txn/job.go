@@ -1,8 +1,8 @@
 package txn
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -205,10 +205,10 @@ func (tx *Tx) SetUserOfNamed(ref string, uid uint64, uses bool) {
 // OverlapAllows reports whether the overlap policy lets one more execution from a lane start. An open execution
 // occupies the job as soon as it has left its lane, even if it still waits for members. Only the policy allow admits
 // several such executions, up to max_parallel, and at most one of them from [index.LaneSerial].
-func OverlapAllows(j *orrerypb.JobState, def *defs.Definition, policy orrery.Overlap, lane string) bool {
+func OverlapAllows(j *orrerypb.JobState, def *defs.Definition, policy job.Overlap, lane string) bool {
 	occupying := j.Open - j.Waiting
 	switch {
-	case policy != orrery.OverlapAllow:
+	case policy != job.OverlapAllow:
 		return occupying == 0
 	case def.Job.MaxParallel > 0 && occupying >= uint64(def.Job.MaxParallel):
 		return false

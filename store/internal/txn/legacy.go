@@ -3,8 +3,9 @@ package txn
 import (
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -13,7 +14,7 @@ import (
 )
 
 // A version of a job is legacy if a release before 1.0.0 wrote it. Such a version is shown and run with
-// [orrery.Job.Legacy], which gives its options their old meaning. Old records do not name their release and are never
+// [job.Job.Legacy], which gives its options their old meaning. Old records do not name their release and are never
 // rewritten, so readers infer the release:
 //
 //   - Since 1.0.0, each write records in Author.Way how its caller was authenticated. An author without a Way is older.
@@ -52,9 +53,9 @@ func (s *State) withLegacy(t *kv.Tx, record *orrerypb.JobRecord) *orrerypb.JobRe
 // dependsOnLegacy reports whether a job has options that meant something else before release 1.0.0. It converts only
 // the relevant fields, because it is called for every job of a list.
 func dependsOnLegacy(w *orrerypb.Job) bool {
-	job := orrery.Job{Executor: w.GetExecutor(), ExecutorConfig: w.GetExecutorConfig()}
-	if syslog := w.GetProcessors()[orrery.ProcessorSyslog]; syslog != nil {
-		job.Processors = map[string]map[string]string{orrery.ProcessorSyslog: syslog.Config}
+	job := job.Job{Executor: w.GetExecutor(), ExecutorConfig: w.GetExecutorConfig()}
+	if syslog := w.GetProcessors()[option.ProcessorSyslog]; syslog != nil {
+		job.Processors = map[string]map[string]string{option.ProcessorSyslog: syslog.Config}
 	}
 	return job.LegacyChanges() != nil
 }

@@ -3,8 +3,9 @@ package txn
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/formerscope"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
@@ -22,7 +23,7 @@ import (
 type Query struct {
 	State  *State
 	KV     *kv.Tx
-	Rights orrery.Rights    // the reader's roles, by scope
+	Rights access.Rights    // the reader's roles, by scope
 	Former formerscope.List // deleted scopes, whose records are hidden from a new team with the same scope name
 }
 
@@ -58,10 +59,10 @@ func (q Query) ScanLatest(prefix string, visit func(*orrerypb.ExecutionRecord) b
 }
 
 // Sees reports whether the reader has the role read in a scope.
-func (q Query) Sees(scope string) bool { return q.Rights.May(orrery.RoleRead, scope) }
+func (q Query) Sees(scope string) bool { return q.Rights.May(access.RoleRead, scope) }
 
 // SeesAll reports whether the reader has the role read in the whole cluster.
-func (q Query) SeesAll() bool { return q.Sees(orrery.AllScopes) }
+func (q Query) SeesAll() bool { return q.Sees(access.AllScopes) }
 
 // HidesJob reports whether the reader may not see a job. A deleted job is treated as a job without a scope.
 func (q Query) HidesJob(uid uint64) bool {
@@ -79,14 +80,14 @@ func (q Query) ShownName(row cache.JobRow) string {
 
 // SeesNamed reports whether a reader with the given rights may see a calendar, pause, resource or scope. A definition
 // without a scope is visible to everyone, except for a pause that names jobs. The result is false if named is nil.
-func SeesNamed(rights orrery.Rights, named *orrerypb.Named) bool {
+func SeesNamed(rights access.Rights, named *orrerypb.Named) bool {
 	scope := wire.ScopeOf(named)
-	return named != nil && (rights.May(orrery.RoleRead, scope) || (scope == "" && len(named.Pause.GetJobs()) == 0))
+	return named != nil && (rights.May(access.RoleRead, scope) || (scope == "" && len(named.Pause.GetJobs()) == 0))
 }
 
 // Upstream returns the jobs that needs name, and the jobs that those need in turn: the nearest first, and at most
 // [MaxLinked]. follow returns the job that a need names, with that job's own needs, or nil to leave the need out.
-func Upstream[J any](needs []orrery.Need, follow func(orrery.Need) (*J, []orrery.Need)) (all []*J) {
+func Upstream[J any](needs []job.Need, follow func(job.Need) (*J, []job.Need)) (all []*J) {
 	for queue := slices.Clone(needs); len(queue) > 0 && len(all) < MaxLinked; queue = queue[1:] {
 		parent, next := follow(queue[0])
 		if parent != nil && !slices.Contains(all, parent) {
@@ -99,7 +100,7 @@ func Upstream[J any](needs []orrery.Need, follow func(orrery.Need) (*J, []orrery
 
 // NeededJob returns the job that a need names, and that job's own needs, as [Upstream] wants them. The job is nil if
 // there is none of that name.
-func (tx *Tx) NeededJob(need orrery.Need) (*Job, []orrery.Need) {
+func (tx *Tx) NeededJob(need job.Need) (*Job, []job.Need) {
 	parent := tx.JobNamed(need.Job)
 	if parent == nil {
 		return nil, nil

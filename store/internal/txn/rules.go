@@ -5,9 +5,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -26,10 +26,10 @@ import (
 
 // RulesOf returns the stored or inferred rules of a version of a job. Commands store the result, so the inference must
 // never change.
-func (s *State) RulesOf(record *orrerypb.JobRecord) orrery.Rules {
+func (s *State) RulesOf(record *orrerypb.JobRecord) schedule.Rules {
 	switch known := cmp.Or(record.Job.GetRules(), record.Rules); {
 	case known != 0:
-		return orrery.Rules(known)
+		return schedule.Rules(known)
 	case s.hadVersion7() && record.LegacyKnown, s.hasMovedDates(record):
 		return schedule.Rules7
 	}
@@ -45,7 +45,7 @@ func (s *State) WithInferredRules(t *kv.Tx, record *orrerypb.JobRecord) *orreryp
 		return record
 	}
 	rules := s.RulesOf(record)
-	if rules == schedule.CurrentRules || len(jobs.RuleChanges(wire.ToJob(record.Job), rules)) == 0 {
+	if rules == schedule.CurrentRules || len(job.RuleChanges(wire.ToJob(record.Job), rules)) == 0 {
 		return record
 	}
 	moved := s.hasMovedDates(record)
@@ -66,12 +66,12 @@ func (s *State) hasMovedDates(record *orrerypb.JobRecord) bool {
 		record.Job.GetRules() != 0 || record.Job.GetForDate() == 0 {
 		return false
 	}
-	return jobs.CountsWorkingDates(wire.ToJob(record.Job))
+	return job.CountsWorkingDates(wire.ToJob(record.Job))
 }
 
 // mayDependOnRules reports whether a job uses any key whose meaning differs between rules. This cheap test saves
 // converting most jobs of a long list.
 func mayDependOnRules(w *orrerypb.Job) bool {
 	return w.GetForDate() != 0 || len(w.GetUses()) > 0 || len(w.GetParams()) > 0 || w.GetEach() != nil ||
-		w.GetExecutor() == orrery.ExecutorKubernetes || w.GetMaxParallel() != 0 || w.GetParallel() != 0
+		w.GetExecutor() == option.ExecutorKubernetes || w.GetMaxParallel() != 0 || w.GetParallel() != 0
 }

@@ -6,7 +6,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/index"
@@ -178,11 +179,11 @@ func (tx *Tx) setLargeFieldsApart(x *Execution) {
 
 // withoutLists returns a copy of parents without the lists LeftOut, and without the long results that the job's
 // attempts do not take, such as a list of a thousand items. It returns nil if there is nothing to remove.
-func withoutLists(job *orrery.Job, parents []*orrerypb.Parent) (short []*orrerypb.Parent) {
+func withoutLists(j *job.Job, parents []*orrerypb.Parent) (short []*orrerypb.Parent) {
 	for i, p := range parents {
 		results := maps.Clone(p.Results)
 		maps.DeleteFunc(results, func(name, text string) bool {
-			return len(text) > orrery.MaxValueBytes && !orrery.TakesResult(*job, p.Job, name)
+			return len(text) > job.MaxValueBytes && !job.TakesResult(*j, p.Job, name)
 		})
 		if len(results) == len(p.Results) && len(p.LeftOut) == 0 {
 			continue
@@ -221,31 +222,31 @@ func withLateResults(carried, late map[string]*orrerypb.Values) map[string]*orre
 // SlotCount has the properties of a slot that determine which counters of a Progress include the slot. The zero value
 // is a waiting slot.
 type SlotCount struct {
-	state             orrery.State
-	outcome           orrery.Outcome
+	state             execution.State
+	outcome           execution.Outcome
 	started, orphaned bool
 }
 
 // SlotCountOf returns how a slot in its current state is counted.
 func SlotCountOf(slot *orrerypb.SlotRecord) SlotCount {
-	return SlotCount{orrery.State(slot.State), orrery.Outcome(slot.Outcome), slot.N > 0, facts.IsOrphaned(slot)}
+	return SlotCount{execution.State(slot.State), execution.Outcome(slot.Outcome), slot.N > 0, facts.IsOrphaned(slot)}
 }
 
 // AddTo adds the slot to the counters of p if sign is 1, and subtracts the slot if sign is -1.
 func (s SlotCount) AddTo(p *orrerypb.Progress, sign int) {
 	by := uint32(sign)
 	switch {
-	case s.state == orrery.StateQueued:
+	case s.state == execution.StateQueued:
 		p.Waiting += by
-	case s.state == orrery.StateRunning:
+	case s.state == execution.StateRunning:
 		p.Running += by
-	case s.state == orrery.StateBackoff && s.started:
+	case s.state == execution.StateBackoff && s.started:
 		p.Backoff += by
-	case s.state == orrery.StateBackoff:
+	case s.state == execution.StateBackoff:
 		p.Due += by
-	case s.outcome == orrery.OutcomeSucceeded:
+	case s.outcome == execution.OutcomeSucceeded:
 		p.Succeeded += by
-	case s.outcome == orrery.OutcomeLost, s.outcome == orrery.OutcomeFailed && s.started:
+	case s.outcome == execution.OutcomeLost, s.outcome == execution.OutcomeFailed && s.started:
 		p.Failed += by
 	case s.started:
 		p.Cancelled += by

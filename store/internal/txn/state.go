@@ -3,8 +3,8 @@ package txn
 import (
 	"github.com/tidwall/btree"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/archive"
@@ -105,7 +105,7 @@ func (s *State) Has(f feature.Feature) bool {
 }
 
 // Config returns the cluster's settings, with defaults and calendars.
-func (s *State) Config() orrery.ClusterConfig {
+func (s *State) Config() job.ClusterConfig {
 	config := wire.ToConfig(s.Meta.Config).WithDefaults()
 	config.Calendars = s.Catalog.Calendars()
 	return config

@@ -2,10 +2,10 @@ package txn
 
 import (
 	"github.com/orrery-scheduler/orrery/internal/placement"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
 	"github.com/orrery-scheduler/orrery/store/internal/archive"
 	"github.com/orrery-scheduler/orrery/store/internal/audit"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/secrets"
@@ -15,13 +15,13 @@ import (
 // packages the parts of the state that it needs.
 
 // Directory returns read access to the tokens, logins, remote workers and roles in t.
-func (s *State) Directory(t *kv.Tx) access.Directory {
-	return access.Directory{KV: t, Version: s.Meta.Version, Scopes: defs.DefinedScopes(s.Catalog)}
+func (s *State) Directory(t *kv.Tx) auth.Directory {
+	return auth.Directory{KV: t, Version: s.Meta.Version, Scopes: defs.DefinedScopes(s.Catalog)}
 }
 
 // AccessWriter returns the writer through which the current command changes tokens, logins and remote workers.
-func (tx *Tx) AccessWriter() access.Writer {
-	return access.Writer{
+func (tx *Tx) AccessWriter() auth.Writer {
+	return auth.Writer{
 		Context:    &tx.Context,
 		Scopes:     defs.DefinedScopes(tx.State.Catalog),
 		Teams:      tx.State.Teams(),

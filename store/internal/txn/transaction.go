@@ -3,12 +3,13 @@ package txn
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/cache"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -56,7 +57,7 @@ type Tx struct {
 	DeferDeletes bool
 
 	// DeferredDeletes collects the jobs to consider for deletion once DeferDeletes is cleared.
-	DeferredDeletes []orrery.Need
+	DeferredDeletes []job.Need
 }
 
 // New returns a transaction that changes s through t. The transaction has all rights until [Tx.Authorize] restricts
@@ -67,7 +68,7 @@ func New(s *State, t *kv.Tx) *Tx {
 		bugs.Early = s.Offers
 	}
 	return &Tx{
-		Context:    apply.Context{KV: t, Meta: s.Meta, Index: s.Index, Rights: access.AllRights, Bugs: bugs},
+		Context:    apply.Context{KV: t, Meta: s.Meta, Index: s.Index, Rights: auth.AllRights, Bugs: bugs},
 		State:      s,
 		Scratch:    new(Scratch),
 		Jobs:       make(map[uint64]*Job),
@@ -166,7 +167,7 @@ func (tx *Tx) RollBackCaches() {
 }
 
 // Date returns the date of the current command's timestamp, in UTC.
-func (tx *Tx) Date() orrery.Date { return orrery.DateOf(wire.Time(tx.At), time.UTC) }
+func (tx *Tx) Date() schedule.Date { return schedule.DateOf(wire.Time(tx.At), time.UTC) }
 
 // DateToStore returns date, or 0 if the state's version does not store the dates of executions yet.
 func (tx *Tx) DateToStore(date int32) int32 {

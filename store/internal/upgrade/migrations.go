@@ -1,8 +1,9 @@
 package upgrade
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
 	"github.com/orrery-scheduler/orrery/store/internal/peek"
@@ -35,7 +36,7 @@ func migrateUsers(tx *txn.Tx, former uint32) {
 func migrateElsewhere(tx *txn.Tx) {
 	tx.Flush() // the scans must see the earlier commands of this entry
 	for _, uid := range records.AllIDs(tx.KV, records.Jobs.Prefix) {
-		if peek.Bytes(tx.State.JobRow(tx.KV, uid).Job(), field.JobExecutor) != orrery.ExecutorElsewhere {
+		if peek.Bytes(tx.State.JobRow(tx.KV, uid).Job(), field.JobExecutor) != option.ExecutorElsewhere {
 			continue
 		}
 		j := tx.Job(uid)
@@ -55,7 +56,7 @@ func migrateElsewhere(tx *txn.Tx) {
 func migrateScopes(tx *txn.Tx) {
 	tx.Flush() // the scan must see the earlier commands of this entry
 	for _, uid := range records.AllIDs(tx.KV, records.Jobs.Prefix) {
-		scope, _ := peek.Entry(tx.State.JobRow(tx.KV, uid).Job(), field.JobMetadata, orrery.ScopeKey)
+		scope, _ := peek.Entry(tx.State.JobRow(tx.KV, uid).Job(), field.JobMetadata, job.ScopeKey)
 		if scope != "" {
 			tx.Job(uid).Scope = scope
 			tx.SaveJob(tx.Job(uid))

@@ -7,7 +7,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 )
@@ -32,7 +33,7 @@ func ResultsOf(x *orrerypb.ExecutionRecord) (results map[string]string, leftOut 
 				cut = append(cut, key)
 			}
 		}
-		results, leftOut = orrery.MergeResults(plain)
+		results, leftOut = job.MergeResults(plain)
 		return results, slices.Sorted(slices.Values(append(leftOut, cut...)))
 	case len(x.Slots) == 0:
 		return nil, nil
@@ -83,7 +84,7 @@ func WithResults(r *orrerypb.Result, results map[string]string) *orrerypb.Result
 // ResultsCutError returns the Invalid error for an execution that needs results which its parent p had to drop because
 // of [MaxResultBytes].
 func ResultsCutError(p *orrerypb.Parent) error {
-	return orrery.Invalidf(
+	return check.Invalidf(
 		"results of %s %d were not kept, as those of all items may total at most %d bytes; hand on references instead",
 		p.Job, p.Execution, MaxResultBytes)
 }

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -15,18 +15,18 @@ import (
 
 // Of computes the parameter values of an execution of job. If the job follows a parent's items, the values that differ
 // by item are left out; [OfSlot] includes them. The error describes a value that is missing, undeclared or invalid.
-func Of(job *orrery.Job, x *orrerypb.ExecutionRecord) (orrery.Values, error) {
-	if err := job.Params.CheckDeclared(wire.ToGiven(x.Given)); err != nil || len(job.Params) == 0 {
+func Of(j *job.Job, x *orrerypb.ExecutionRecord) (job.Values, error) {
+	if err := j.Params.CheckDeclared(wire.ToGiven(x.Given)); err != nil || len(j.Params) == 0 {
 		return nil, err
 	}
-	parents := NeededParents(job, x)
-	params := job.Params
-	if followed := FollowedParent(job, x.Parents); followed != nil {
-		params = jobs.SharedParams(job, wire.ToGiven(x.Given), wire.ToParent(followed))
+	parents := NeededParents(j, x)
+	params := j.Params
+	if followed := FollowedParent(j, x.Parents); followed != nil {
+		params = job.SharedParams(j, wire.ToGiven(x.Given), wire.ToParent(followed))
 	}
 	values, err := params.Resolve(wire.ToGiven(x.Given), wire.ToGiven(x.Inherited), parents)
 	withheld := slices.Concat(x.Given.GetWithheld(), x.Inherited.GetWithheld())
-	if err := cmp.Or(err, jobs.CheckFallbacks(job, values, parents, withheld)); err != nil {
+	if err := cmp.Or(err, job.CheckFallbacks(j, values, parents, withheld)); err != nil {
 		return nil, err
 	}
 	return values, nil
@@ -34,38 +34,38 @@ func Of(job *orrery.Job, x *orrerypb.ExecutionRecord) (orrery.Values, error) {
 
 // OfSlot computes the values of one slot of an execution: the values that [Of] returns, and the values that come from
 // the slot's item. item may be nil.
-func OfSlot(job *orrery.Job, x *orrerypb.ExecutionRecord, item *orrerypb.Item) (orrery.Values, error) {
-	values, err := valuesWithSource(job, x, item.GetSource())
-	if err != nil || job.Each.Name == "" {
+func OfSlot(j *job.Job, x *orrerypb.ExecutionRecord, item *orrerypb.Item) (job.Values, error) {
+	values, err := valuesWithSource(j, x, item.GetSource())
+	if err != nil || j.Each.Name == "" {
 		return values, err
 	}
-	own, err := job.Each.Values(item.GetText())
-	return slices.SortedFunc(slices.Values(append(values, own...)), func(a, b orrery.Value) int {
+	own, err := j.Each.Values(item.GetText())
+	return slices.SortedFunc(slices.Values(append(values, own...)), func(a, b job.Value) int {
 		return cmp.Compare(a.Name, b.Name)
 	}), err
 }
 
 // valuesWithSource is like [Of], but replaces the results of the followed parent with the results of one of its items,
 // source. If source is nil or the job follows no parent, it equals Of.
-func valuesWithSource(job *orrery.Job, x *orrerypb.ExecutionRecord, source *orrerypb.ItemRow) (orrery.Values, error) {
-	followed := FollowedParent(job, x.Parents)
+func valuesWithSource(j *job.Job, x *orrerypb.ExecutionRecord, source *orrerypb.ItemRow) (job.Values, error) {
+	followed := FollowedParent(j, x.Parents)
 	if followed == nil || source == nil {
-		return Of(job, x)
+		return Of(j, x)
 	}
 	// Results that were dropped for their size only matter if some parameter differs by item.
 	if source.ResultsCut &&
-		len(jobs.SharedParams(job, wire.ToGiven(x.Given), wire.ToParent(followed))) < len(job.Params) {
+		len(job.SharedParams(j, wire.ToGiven(x.Given), wire.ToParent(followed))) < len(j.Params) {
 		return nil, ResultsCutError(followed)
 	}
 	parents := slices.Clone(x.Parents)
 	parents[slices.Index(parents, followed)] = itemAsParent(followed, source)
-	return Of(job, &orrerypb.ExecutionRecord{Given: x.Given, Inherited: x.Inherited, Parents: parents})
+	return Of(j, &orrerypb.ExecutionRecord{Given: x.Given, Inherited: x.Inherited, Parents: parents})
 }
 
 // OfRoot returns the values that the children of an execution inherit, or nil if there are none. The root of a chain
 // hands down its given values and the defaults of its other parameters. Any later execution passes on what it has
 // inherited itself.
-func OfRoot(job *orrery.Job, x *orrerypb.ExecutionRecord) *orrerypb.Values {
+func OfRoot(job *job.Job, x *orrerypb.ExecutionRecord) *orrerypb.Values {
 	if x.Inherited != nil || len(x.Parents) > 0 || len(job.Params) == 0 {
 		return x.Inherited
 	}
@@ -85,7 +85,7 @@ func OfRoot(job *orrery.Job, x *orrerypb.ExecutionRecord) *orrerypb.Values {
 // Check returns an Invalid error if the values of a request do not fit the parameters that a job declares.
 func Check(def *defs.Definition, values *orrerypb.Values) error {
 	if err := def.Job.Params.Check(wire.ToGiven(values)); err != nil {
-		return orrery.Invalidf("job %q: %v", def.Job.Name, err)
+		return check.Invalidf("job %q: %v", def.Job.Name, err)
 	}
 	return nil
 }
@@ -113,7 +113,7 @@ func ForClients(def *defs.Definition, x *orrerypb.ExecutionRecord) []*orrerypb.V
 	if def == nil && x.Values != nil {
 		return x.Values
 	}
-	var values orrery.Values
+	var values job.Values
 	if def != nil {
 		values, _ = Of(&def.Job, x)
 	}
@@ -136,7 +136,7 @@ func ForLists(def *defs.Definition, x *orrerypb.ExecutionRecord) []*orrerypb.Val
 }
 
 // Redact converts values to the form that clients get, in which secret values have no text.
-func Redact(values orrery.Values) (shown []*orrerypb.Value) {
+func Redact(values job.Values) (shown []*orrerypb.Value) {
 	for _, v := range values {
 		if v.Secret {
 			v.Text = ""

@@ -1,10 +1,10 @@
 package attempts
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -13,8 +13,8 @@ import (
 
 // Attempt is an attempt that is assigned to a member and has not ended in the state.
 type Attempt struct {
-	id     orrery.AttemptID
-	fence  orrery.Fence
+	id     execution.AttemptID
+	fence  execution.Fence
 	member *members.Member
 
 	incarnation uint64           // the member's incarnation when the attempt was assigned
@@ -27,9 +27,9 @@ type Attempt struct {
 	// which the execution was created.
 	execution *orrerypb.ExecutionRecord
 	record    *orrerypb.JobRecord
-	job       *orrery.Job
-	item      *orrerypb.Item  // nil if the attempt is not for an item
-	needs     orrery.Features // see [store.JobExecution]
+	job       *job.Job
+	item      *orrerypb.Item     // nil if the attempt is not for an item
+	needs     placement.Features // see [store.JobExecution]
 
 	// pacedUntil is the earliest time at which a sick member gets an attempt that was refused before; 0 for other
 	// attempts.
@@ -42,14 +42,14 @@ type Attempt struct {
 	blocksSiblings bool         // the other attempts of the execution wait for that answer too
 	independent    bool         // the attempt is for a slot of a fan-out, and waits for none of the other slots
 
-	assignedHere bool          // the attempt was assigned under this leadership, so no other leader has sent it
-	sent         bool          // this leader has sent RunAttempt
-	held         bool          // the member has reported that it has the attempt
-	refused      bool          // the member has reported that the attempt never started, and never will
-	cancelling   orrery.Reason // why the attempt must be stopped; "" if it may run
-	ended        bool          // the result has arrived, and a Finish command is pending
-	losing       bool          // a Lost command is pending
-	maybeLost    bool          // an earlier Lost command may still be applied, so the loss must be repeated
+	assignedHere bool             // the attempt was assigned under this leadership, so no other leader has sent it
+	sent         bool             // this leader has sent RunAttempt
+	held         bool             // the member has reported that it has the attempt
+	refused      bool             // the member has reported that the attempt never started, and never will
+	cancelling   execution.Reason // why the attempt must be stopped; "" if it may run
+	ended        bool             // the result has arrived, and a Finish command is pending
+	losing       bool             // a Lost command is pending
+	maybeLost    bool             // an earlier Lost command may still be applied, so the loss must be repeated
 
 	restartable bool // see [isRestartable]
 	updated     bool // an edit of the job has changed restartable, so each tick sends UpdateAttempt
@@ -62,13 +62,13 @@ type Attempt struct {
 }
 
 // ID returns the attempt's execution, slot and number.
-func (a *Attempt) ID() orrery.AttemptID { return a.id }
+func (a *Attempt) ID() execution.AttemptID { return a.id }
 
 // MemberName returns the name of the member to which the attempt is assigned.
 func (a *Attempt) MemberName() string { return a.member.Name }
 
 // Job returns the attempt's job, which must not be modified. It is nil until the execution has been read.
-func (a *Attempt) Job() *orrery.Job { return a.job }
+func (a *Attempt) Job() *job.Job { return a.job }
 
 // List returns the kind of list that the attempt's execution works through. It is NoList until that is known.
 func (a *Attempt) List() queue.List { return a.list }
@@ -97,26 +97,26 @@ func (a *Attempt) unstarted() bool { return a.refused || (a.assignedHere && !a.o
 // isRestartable reports whether the loss of an attempt could let other work start in its place: a retry, the job's next
 // execution, the next slot of a fan-out, or another job that gets its resources. A member stops such an attempt of an
 // exclusive job when its lease runs out, so that the two never overlap.
-func isRestartable(job orrery.Job, x *orrerypb.ExecutionRecord, id orrery.AttemptID) bool {
-	if job.OnLost == orrery.OnLostWait {
+func isRestartable(j job.Job, x *orrerypb.ExecutionRecord, id execution.AttemptID) bool {
+	if j.OnLost == job.OnLostWait {
 		return false
 	}
-	for name := range job.Uses {
-		if !orrery.BuiltinResource(name) {
+	for name := range j.Uses {
+		if !placement.BuiltinResource(name) {
 			return true
 		}
 	}
-	return limitsOverlap(job) || (jobs.HasStrictLimits(&job) && lossStartsNextSlot(job, x.GetProgress(), id.Slot)) ||
-		(job.OnLost == orrery.OnLostRetry && job.Retry.Again(id.N, orrery.OutcomeLost))
+	return limitsOverlap(j) || (job.HasStrictLimits(&j) && lossStartsNextSlot(j, x.GetProgress(), id.Slot)) ||
+		(j.OnLost == job.OnLostRetry && j.Retry.Again(id.N, execution.OutcomeLost))
 }
 
 // limitsOverlap reports whether a job limits how many of its executions run at once, counting those that were lost.
-func limitsOverlap(job orrery.Job) bool {
-	return job.Overlap != orrery.OverlapAllow || (job.MaxParallel > 0 && jobs.HasStrictLimits(&job))
+func limitsOverlap(j job.Job) bool {
+	return j.Overlap != job.OverlapAllow || (j.MaxParallel > 0 && job.HasStrictLimits(&j))
 }
 
 // lossStartsNextSlot reports whether losing a slot of a fan-out may start a later slot that the job's key parallel
 // holds back. p is nil for an execution that does not fan out.
-func lossStartsNextSlot(job orrery.Job, p *orrerypb.Progress, slot int) bool {
+func lossStartsNextSlot(job job.Job, p *orrerypb.Progress, slot int) bool {
 	return p.GetParallel() < p.GetSlots() && slot+1 < int(p.GetSlots()) && job.StopAfter != 1
 }

@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -24,7 +24,7 @@ type Edits struct {
 }
 
 // JobEdited reads the new version of a job, if the job has open attempts.
-func (e *Edits) JobEdited(name string, uid orrery.UID) {
+func (e *Edits) JobEdited(name string, uid job.UID) {
 	if e.table.perJob[uid] > 0 {
 		e.want(name)
 	}
@@ -36,7 +36,7 @@ func (e *Edits) ReadConfig() { e.want(actor.ConfigOnly) }
 // checkInherited reads the job of an attempt that was found during the takeover, if an edit under the previous leader
 // could have made the attempt restartable.
 func (e *Edits) checkInherited(a *Attempt) {
-	if !e.table.IsComplete() && a.job.Delivery == orrery.DeliveryExclusive && !a.restartable {
+	if !e.table.IsComplete() && a.job.Delivery == job.DeliveryExclusive && !a.restartable {
 		e.want(a.execution.GetJobName())
 	}
 }
@@ -78,7 +78,7 @@ func (e *Edits) updateAttempts(def *store.Definition) {
 			continue
 		}
 		restartable := isRestartable(*a.job, a.execution, a.id)
-		if a.job.OnLost != orrery.OnLostWait {
+		if a.job.OnLost != job.OnLostWait {
 			restartable = restartable || limitsOverlap(def.Job)
 		}
 		if restartable != a.restartable {

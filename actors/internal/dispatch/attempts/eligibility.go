@@ -3,10 +3,10 @@ package attempts
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // engineRest is how long containers avoid a member that has refused one. It outlasts all refusals of one attempt, so
@@ -65,15 +65,15 @@ func (e *Eligibility) StandingOf(name string) Standing {
 
 // Candidates returns the eligible members, sorted by name, in a new slice. A member in a pause is marked as draining.
 // There are no candidates until the leader's takeover is complete.
-func (e *Eligibility) Candidates() []orrery.Candidate { return e.CandidatesAround(time.Time{}) }
+func (e *Eligibility) Candidates() []placement.Candidate { return e.CandidatesAround(time.Time{}) }
 
 // CandidatesAround is Candidates for a command whose stamp is not the current time. A pause counts if it is in force at
 // any time between now and the stamp.
-func (e *Eligibility) CandidatesAround(stamp time.Time) []orrery.Candidate {
+func (e *Eligibility) CandidatesAround(stamp time.Time) []placement.Candidate {
 	if !e.lead.Placing {
 		return nil
 	}
-	var all []orrery.Candidate
+	var all []placement.Candidate
 	pauses := e.members.PausesAround(stamp)
 	for _, m := range e.members.All() {
 		if !e.Includes(m) {
@@ -89,7 +89,7 @@ func (e *Eligibility) CandidatesAround(stamp time.Time) []orrery.Candidate {
 			c.Lags = false
 		}
 		if m.IsRemote() && e.lead.Env.Knob(actor.KnobPlaceOnAnyWorker) {
-			c.Remote = orrery.Remote{}
+			c.Remote = placement.Remote{}
 		}
 		all = append(all, c)
 	}

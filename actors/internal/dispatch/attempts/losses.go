@@ -3,11 +3,12 @@ package attempts
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -22,11 +23,11 @@ type Losses struct {
 
 type loss struct {
 	attempt *Attempt
-	reason  orrery.Reason
+	reason  execution.Reason
 }
 
 // declare queues the loss of an attempt, unless its loss is already pending.
-func (l *Losses) declare(a *Attempt, reason orrery.Reason) {
+func (l *Losses) declare(a *Attempt, reason execution.Reason) {
 	if a.losing {
 		return
 	}
@@ -41,9 +42,9 @@ func (l *Losses) declare(a *Attempt, reason orrery.Reason) {
 //   - attempts of jobs with on_lost: wait, until the member leaves or is deleted;
 //   - orphans, which run on another machine under a lease of their own.
 func (l *Losses) DeclareSilent(m *members.Member, heard bool) {
-	reason := orrery.ReasonSilent
+	reason := execution.ReasonSilent
 	if m.HasLeft() {
-		reason = orrery.ReasonShutdown
+		reason = execution.ReasonShutdown
 	}
 	// A deleted member may still run its processes. An older version of the state would retry an attempt beside such a
 	// process, so the attempt keeps waiting until all servers are upgraded.
@@ -52,7 +53,7 @@ func (l *Losses) DeclareSilent(m *members.Member, heard bool) {
 		if a.job == nil {
 			continue
 		}
-		waits := a.job.OnLost == orrery.OnLostWait
+		waits := a.job.OnLost == job.OnLostWait
 		stillHeld := heard && a.held
 		if !a.orphan && !stillHeld && (endsWaits || !waits) {
 			l.lead.Env.Emit(actor.ProbeMemberSilent)
@@ -73,14 +74,14 @@ func wasDeleted(m *members.Member) bool {
 // unstarted first attempts, it withdraws them all, so that the execution is placed anew and starts on all its members
 // together. The slots of a fan-out do not start together, so there only the one attempt is withdrawn.
 func (l *Losses) withdrawOffered(a *Attempt) {
-	l.declare(a, orrery.ReasonSilent)
+	l.declare(a, execution.ReasonSilent)
 	siblings := l.table.OfExecution(a.id.Execution)
 	if a.execution.GetProgress() != nil ||
 		slices.ContainsFunc(siblings, func(s *Attempt) bool { return s.id.N > 1 || !s.unstarted() }) {
 		return
 	}
 	for _, s := range siblings {
-		l.declare(s, orrery.ReasonSilent)
+		l.declare(s, execution.ReasonSilent)
 	}
 }
 

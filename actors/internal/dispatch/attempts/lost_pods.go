@@ -4,9 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -28,7 +29,7 @@ type lostPod struct {
 
 // add records the loss of an attempt, if the attempt has a pod and must not run twice at once.
 func (l *lostPods) add(a *Attempt, now actor.Uptime) {
-	if a.job == nil || !jobs.RunsPods(a.job) || a.job.Delivery != orrery.DeliveryExclusive {
+	if a.job == nil || !job.RunsPods(a.job) || a.job.Delivery != job.DeliveryExclusive {
 		return
 	}
 	*l = append(*l, lostPod{a, now})
@@ -36,13 +37,13 @@ func (l *lostPods) add(a *Attempt, now actor.Uptime) {
 }
 
 // remove forgets an attempt that was resumed.
-func (l *lostPods) remove(fence orrery.Fence) {
+func (l *lostPods) remove(fence execution.Fence) {
 	*l = slices.DeleteFunc(*l, func(p lostPod) bool { return p.fence == fence })
 }
 
 // before returns the attempts whose pods must end before that of a starts. It is nil if a has no pod.
 func (l *lostPods) before(a *Attempt, now actor.Uptime) (refs []*orrerypb.AttemptRef) {
-	if !jobs.RunsPods(a.job) {
+	if !job.RunsPods(a.job) {
 		return nil
 	}
 	*l = slices.DeleteFunc(*l, func(p lostPod) bool { return now.Sub(p.at) > lostPodsFor })
@@ -56,9 +57,9 @@ func (l *lostPods) before(a *Attempt, now actor.Uptime) (refs []*orrerypb.Attemp
 	return refs
 }
 
-func sharesResource(a, b *orrery.Job) bool {
+func sharesResource(a, b *job.Job) bool {
 	for name := range a.Uses {
-		if name != orrery.ResourceSlots && b.Uses[name] > 0 {
+		if name != placement.ResourceSlots && b.Uses[name] > 0 {
 			return true
 		}
 	}

@@ -1,11 +1,11 @@
 package attempts
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -29,11 +29,11 @@ type Mirror struct {
 func (r *Mirror) ExecutionRead(je store.JobExecution) {
 	x := je.Execution
 	for i, slot := range je.Slots() {
-		if orrery.State(slot.GetState()) != orrery.StateRunning || x.GetElsewhere() {
+		if execution.State(slot.GetState()) != execution.StateRunning || x.GetElsewhere() {
 			continue
 		}
-		id := orrery.AttemptID{Execution: orrery.ExecutionID(x.GetId()), Slot: i, N: int(slot.GetN())}
-		a := r.table.add(id, orrery.Fence(slot.GetFence()), slot.GetMember(), slot.GetIncarnation())
+		id := execution.AttemptID{Execution: execution.ID(x.GetId()), Slot: i, N: int(slot.GetN())}
+		a := r.table.add(id, execution.Fence(slot.GetFence()), slot.GetMember(), slot.GetIncarnation())
 		if a.job == nil {
 			r.table.describe(a, je, slot)
 			a.seemedHealthy = seemsHealthy(r.lead, a.member)
@@ -63,7 +63,7 @@ func (r *Mirror) Assigned(e *orrerypb.Event) *Attempt {
 	a := r.addFromEvent(e)
 	a.assignedHere = true
 	if a.job == nil && e.GetCall() { // at the cost of processes, a burst of calls would seem to fill its members
-		r.table.SetCost(a, jobs.CallCost)
+		r.table.SetCost(a, job.CallCost)
 	}
 	return a
 }
@@ -97,7 +97,7 @@ func (r *Mirror) Ended(e *orrerypb.Event) *Attempt {
 		r.table.remove(a)
 		r.orders.advanceUnsent(a.member)
 		if lost {
-			r.strays.addIfReturned(a, orrery.Reason(e.GetReason()))
+			r.strays.addIfReturned(a, execution.Reason(e.GetReason()))
 			r.table.lostPods.add(a, r.lead.Uptime())
 		}
 	}
@@ -128,7 +128,7 @@ func (r *Mirror) DiscardInventory(m *members.Member) {
 // orphan.
 func (r *Mirror) reconcile(m *members.Member) {
 	w := r.table.on(m)
-	held := make(map[orrery.Fence]bool, len(w.inventory))
+	held := make(map[execution.Fence]bool, len(w.inventory))
 	r.strays.removeAll(m)
 	for _, h := range w.inventory {
 		held[fenceOf(h.GetAttempt())] = true

@@ -1,11 +1,11 @@
 package attempts
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/clocks"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -35,18 +35,18 @@ func (o *Orders) advance(a *Attempt) {
 	// The reasons to give an attempt up come first, so that no order starts an attempt that is about to be lost.
 	switch {
 	case a.maybeLost:
-		o.losses.declare(a, orrery.ReasonSilent)
+		o.losses.declare(a, execution.ReasonSilent)
 	case a.orphan:
 		o.advanceOrphan(a)
 	case a.unstarted() && !m.IsHeldBy(a.admission):
-		o.losses.declare(a, orrery.ReasonRefused)
+		o.losses.declare(a, execution.ReasonRefused)
 	case !m.HasSession() && a.unstarted() && o.lead.Uptime() >= m.Session.Deadline:
-		o.losses.declare(a, orrery.ReasonSilent) // even with on_lost: wait, as there is no process to wait for
+		o.losses.declare(a, execution.ReasonSilent) // even with on_lost: wait, as there is no process to wait for
 	case !m.HasSession(): // either the member returns, or DeclareSilent decides
 	case !a.held && a.incarnation < m.Session.Incarnation && !o.lead.Env.Knob(actor.KnobIgnoreIncarnation):
 		o.lead.Env.Emit(actor.ProbeMemberRestarted)
 		if a.unstarted() {
-			o.losses.declare(a, orrery.ReasonRestarted)
+			o.losses.declare(a, execution.ReasonRestarted)
 		} else {
 			o.sendRun(a, nil) // the new incarnation refuses the order, and reports whether the attempt ever started
 		}
@@ -97,9 +97,9 @@ func (o *Orders) Cancel(e *orrerypb.Event) {
 			(e.GetAttempt() == nil || ref.GetSlot() == e.GetAttempt().GetSlot())
 	}
 	o.strays.cancelTolerated(covers)
-	for _, a := range o.table.OfExecution(orrery.ExecutionID(e.GetExecution())) {
+	for _, a := range o.table.OfExecution(execution.ID(e.GetExecution())) {
 		if covers(a.ref()) {
-			a.cancelling = orrery.Reason(e.GetReason())
+			a.cancelling = execution.Reason(e.GetReason())
 			o.advance(a)
 		}
 	}
@@ -107,7 +107,7 @@ func (o *Orders) Cancel(e *orrerypb.Event) {
 
 // sendCancel tells a member to stop an attempt. A member that does not hold the attempt will never start it afterwards,
 // and its answer says whether the attempt has ever started.
-func (o *Orders) sendCancel(a *Attempt, reason orrery.Reason) {
+func (o *Orders) sendCancel(a *Attempt, reason execution.Reason) {
 	o.members.Send(a.member, &orrerypb.CancelAttempt{
 		Term:        o.lead.Term,
 		Attempt:     a.ref(),
@@ -135,15 +135,15 @@ func (o *Orders) Refused(msg *orrerypb.AttemptRefused) {
 		return
 	}
 	o.lead.Env.Emit(actor.ProbeAttemptRefused)
-	if msg.GetReason() == string(orrery.ReasonRestarted) {
-		o.losses.declare(a, orrery.ReasonRestarted)
+	if msg.GetReason() == string(execution.ReasonRestarted) {
+		o.losses.declare(a, execution.ReasonRestarted)
 		return
 	}
 	a.refused = true
 	if !o.expectsRefusal(a) {
 		o.eligibility.noteRefusal(a.member) // the member would probably refuse the next attempt too
 	}
-	o.losses.declare(a, orrery.ReasonRefused)
+	o.losses.declare(a, execution.ReasonRefused)
 }
 
 // expectsRefusal reports whether the leader knows why a member refuses an attempt: the attempt is being cancelled, or

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -36,13 +36,13 @@ func (o *Orders) deliver(a *Attempt) {
 		return // pauses cannot be checked without the cluster's time
 	case o.members.IsPaused(m, o.members.Pauses()):
 		if a.unstarted() {
-			o.losses.declare(a, orrery.ReasonRefused)
+			o.losses.declare(a, execution.ReasonRefused)
 		} else { // an earlier leader may have sent the attempt
-			o.sendCancel(a, orrery.ReasonRefused)
+			o.sendCancel(a, execution.ReasonRefused)
 		}
 		return
 	case o.memberLacksFeature(a):
-		o.sendCancel(a, orrery.ReasonRefused)
+		o.sendCancel(a, execution.ReasonRefused)
 		return
 	case o.table.awaitsOffer(a):
 		return
@@ -93,7 +93,7 @@ func (o *Orders) mayRevealJob(a *Attempt) bool {
 // SecretsRead sends the RunAttempt that has waited for its job's secrets. They are read again for each repetition of
 // the order, so it always carries their current values.
 func (o *Orders) SecretsRead(read actor.SecretsRead) {
-	a := o.table.byFence[orrery.Fence(read.Ref)]
+	a := o.table.byFence[execution.Fence(read.Ref)]
 	if a == nil || !a.sent || a.held || a.cancelling != "" || !a.member.HasSession() {
 		return
 	}
@@ -109,7 +109,7 @@ func (o *Orders) secretsFor(a *Attempt, sealed map[string][]byte) map[string][]b
 	case o.lead.Env.Knob(actor.KnobNoSecretsToWorker):
 		return nil
 	}
-	needed := orrery.Job{Executor: a.job.Executor, ExecutorConfig: a.job.ExecutorConfig}.SecretNames()
+	needed := job.Job{Executor: a.job.Executor, ExecutorConfig: a.job.ExecutorConfig}.SecretNames()
 	allowed := maps.Clone(sealed)
 	maps.DeleteFunc(allowed, func(name string, _ []byte) bool { return !slices.Contains(needed, name) })
 	return allowed
@@ -147,7 +147,7 @@ func (o *Orders) sendRun(a *Attempt, secrets map[string][]byte) {
 		HandOver:       x.GetHandOver(),
 		TimeoutNs:      int64(a.job.Timeout),
 		KillGraceNs:    int64(a.job.KillGrace),
-		Exclusive:      a.job.Delivery == orrery.DeliveryExclusive,
+		Exclusive:      a.job.Delivery == job.DeliveryExclusive,
 		Restartable:    a.restartable,
 		LostBefore:     o.table.lostPods.before(a, o.lead.Uptime()),
 		Params:         wire.FromGiven(values.Given()),
@@ -155,9 +155,9 @@ func (o *Orders) sendRun(a *Attempt, secrets map[string][]byte) {
 		StartByNs:      o.startDeadlineNs(a),
 		Confinement:    wire.FromConfinement(o.lead.Catalog.Confinement(a.job).On(m.Candidate())),
 		Legacy:         a.job.Legacy,
-		SlashParams:    jobs.SlashParams(*a.job),
-		KeepsHistory:   a.job.History != orrery.NoHistory,
-		ArchivesOutput: o.lead.Archives && a.job.History != orrery.NoHistory,
+		SlashParams:    job.SlashParams(*a.job),
+		KeepsHistory:   a.job.History != job.NoHistory,
+		ArchivesOutput: o.lead.Archives && a.job.History != job.NoHistory,
 	}
 	run.Index, run.Total = store.PositionOf(x, a.id.Slot, a.item)
 	if m.Report.Missing&placement.Params == 0 {
@@ -189,7 +189,7 @@ func (o *Orders) failUnsent(a *Attempt, err error) {
 		Member:    a.member.Name,
 		Admission: a.admission,
 		Attempt:   a.ref(),
-		Result:    &orrerypb.Result{Reason: string(orrery.ReasonParameters), Output: []byte(err.Error())},
+		Result:    &orrerypb.Result{Reason: string(execution.ReasonParameters), Output: []byte(err.Error())},
 	})
 	o.results.Enqueue(arrival)
 }
@@ -202,8 +202,8 @@ func (o *Orders) startDeadlineNs(a *Attempt) int64 {
 		return 0
 	}
 	from := wire.Time(x.GetCreatedNs())
-	switch orrery.CauseKind(x.GetCause()) {
-	case orrery.CauseScheduled, orrery.CauseCatchUp, orrery.CauseBooking:
+	switch execution.CauseKind(x.GetCause()) {
+	case execution.CauseScheduled, execution.CauseCatchUp, execution.CauseBooking:
 		from = wire.Time(x.GetDueNs())
 	}
 	deadline, known := o.clocks.MemberBootAt(a.member, from.Add(limit))

@@ -9,12 +9,15 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/clocks"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/instrument"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -23,11 +26,11 @@ import (
 // leaderWithMember returns the pieces of a leader whose cluster has an archive and the scope shop, and a member with a
 // session.
 func leaderWithMember() (*actortest.Env, Parts, *members.Member) {
-	env := actortest.NewEnv("s1", orrery.Knobs{{Name: actor.KnobLostAtOnce}, {Name: actor.KnobAckBeforeCommit}})
+	env := actortest.NewEnv("s1", instrument.Knobs{{Name: actor.KnobLostAtOnce}, {Name: actor.KnobAckBeforeCommit}})
 	gained := actor.LeadershipGained{Term: 1, Wall: env.Wall, Boot: env.Uptime, Version: store.Version, Archives: true}
 	lead := leadership.New(env, nil)
 	lead.Begin(gained)
-	shop := wire.FromScope(orrery.Scope{Name: "shop", RunAs: []string{"shop"}})
+	shop := wire.FromScope(access.Scope{Name: "shop", RunAs: []string{"shop"}})
 	lead.Catalog = store.NewCatalog(&orrerypb.Catalog{Records: []*orrerypb.NamedRecord{{Named: shop}}})
 
 	all := members.NewTable(lead)
@@ -44,25 +47,25 @@ func leaderWithMember() (*actortest.Env, Parts, *members.Member) {
 func TestRunAttemptSetsEveryField(t *testing.T) {
 	env, p, m1 := leaderWithMember()
 	parents := []*orrerypb.Parent{
-		{Job: "first", Execution: 6, Outcome: uint32(orrery.OutcomeFailed), Output: []byte("output")},
+		{Job: "first", Execution: 6, Outcome: uint32(execution.OutcomeFailed), Output: []byte("output")},
 	}
 	p.Orders.sendRun(&Attempt{
-		id:          orrery.AttemptID{Execution: 7, N: 1},
+		id:          execution.AttemptID{Execution: 7, N: 1},
 		fence:       8,
 		member:      m1,
 		incarnation: 1,
 		restartable: true,
 		item:        &orrerypb.Item{Index: 1},
-		job: &orrery.Job{
+		job: &job.Job{
 			Timeout:        time.Minute,
 			KillGrace:      time.Second,
 			StartDeadline:  time.Minute,
-			Delivery:       orrery.DeliveryExclusive,
+			Delivery:       job.DeliveryExclusive,
 			Legacy:         true,
 			Rules:          6,
 			ExecutorConfig: map[string]string{"command": "true"},
-			Params:         orrery.Params{"n": {Default: new("1")}},
-			Metadata:       map[string]string{orrery.ScopeKey: "shop"},
+			Params:         job.Params{"n": {Default: new("1")}},
+			Metadata:       map[string]string{job.ScopeKey: "shop"},
 		},
 		admission: 12,
 		execution: &orrerypb.ExecutionRecord{
@@ -71,7 +74,7 @@ func TestRunAttemptSetsEveryField(t *testing.T) {
 			DueNs:     10,
 			CreatedNs: 13,
 			Date:      11,
-			Cause:     uint32(orrery.CauseChain),
+			Cause:     uint32(execution.CauseChain),
 			Parents:   parents,
 			HandOver:  &orrerypb.HandOver{},
 			Total:     2,
@@ -102,11 +105,11 @@ func TestRunAttemptSetsEveryField(t *testing.T) {
 func TestValuesThatDoNotFitEndTheAttemptUnsent(t *testing.T) {
 	_, p, m1 := leaderWithMember()
 	p.Orders.sendRun(&Attempt{
-		id: orrery.AttemptID{Execution: 7, N: 1}, fence: 8, member: m1,
-		job: &orrery.Job{Params: orrery.Params{"customer": {}}}, execution: &orrerypb.ExecutionRecord{},
+		id: execution.AttemptID{Execution: 7, N: 1}, fence: 8, member: m1,
+		job: &job.Job{Params: job.Params{"customer": {}}}, execution: &orrerypb.ExecutionRecord{},
 	}, nil)
 	queue := p.Results.queue
-	if len(queue) != 1 || queue[0].Result.Reason != string(orrery.ReasonParameters) ||
+	if len(queue) != 1 || queue[0].Result.Reason != string(execution.ReasonParameters) ||
 		!strings.Contains(string(queue[0].Result.Output), "customer") {
 		t.Fatalf("results to propose: %v", queue)
 	}

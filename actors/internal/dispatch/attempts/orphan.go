@@ -3,10 +3,10 @@ package attempts
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -49,20 +49,20 @@ func (t *Table) setOrphan(a *Attempt, orphan bool) {
 	if orphan {
 		t.SetCost(a, 0)
 	} else if a.job != nil {
-		t.SetCost(a, jobs.Cost(a.job))
+		t.SetCost(a, job.Cost(a.job))
 	}
 }
 
 // advanceOrphan declares an orphan lost once its machine's lease has run out, unless its job waits for the member.
 func (o *Orders) advanceOrphan(a *Attempt) {
 	switch {
-	case a.job.OnLost != orrery.OnLostWait:
+	case a.job.OnLost != job.OnLostWait:
 		if o.lead.Uptime() >= a.leaseEnd && !o.table.awaitsLongLease(a) {
-			o.losses.declare(a, orrery.ReasonSilent)
+			o.losses.declare(a, execution.ReasonSilent)
 		}
-	case a.cancelling == orrery.ReasonUser && !o.lead.Has(feature.Orphans):
+	case a.cancelling == execution.ReasonUser && !o.lead.Has(feature.Orphans):
 		// Newer versions of the state end a cancelled orphan themselves.
-		o.losses.declare(a, orrery.ReasonRestarted)
+		o.losses.declare(a, execution.ReasonRestarted)
 	}
 }
 

@@ -3,15 +3,15 @@ package attempts
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // awaitsLongLease reports whether an attempt may still run on the machine from which the cluster's only server has
 // moved, and only the end of that machine's [members.LongLease] will stop the attempt. Whoever restores a snapshot
 // vouches that the former machine is off.
 func (t *Table) awaitsLongLease(a *Attempt) bool {
-	return a.orphan && a.restartable && a.job.Delivery == orrery.DeliveryExclusive && !t.lead.PredatesRestore(a.fence) &&
+	return a.orphan && a.restartable && a.job.Delivery == job.DeliveryExclusive && !t.lead.PredatesRestore(a.fence) &&
 		t.members.IsOnlyVoter(a.member) && t.lead.Since(t.lead.BeganAt) < members.LongLease
 }
 

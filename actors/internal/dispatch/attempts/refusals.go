@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 )
 
@@ -36,7 +36,7 @@ func (e *Eligibility) isRefusalAvoidable(a *Attempt) bool {
 	p := e.lead.PlacementWithUses(a.job)
 	p.Needs |= a.needs
 	age := max(0, e.lead.Now().Sub(wire.Time(a.execution.GetCreatedNs())))
-	return p.Targets != orrery.TargetsAll && slices.ContainsFunc(e.Candidates(), func(c orrery.Candidate) bool {
+	return p.Targets != placement.TargetsAll && slices.ContainsFunc(e.Candidates(), func(c placement.Candidate) bool {
 		return !c.Sick && p.Suits(c) && !hasRefusedWithin(e.lead, e.members.Find(c.Member), age)
 	})
 }

@@ -3,12 +3,13 @@ package attempts
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/codec"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -61,7 +62,7 @@ const quickAttempt = 5 * time.Second
 // resultKey identifies a result. It includes the sender, so that a forged result does not displace the true one.
 type resultKey struct {
 	member string
-	fence  orrery.Fence
+	fence  execution.Fence
 }
 
 // Arrival is a result between [Results.Receive] and [Results.Enqueue].
@@ -93,7 +94,7 @@ func (r *Results) Enqueue(arrival Arrival) {
 		}
 		a.ended = true
 		r.table.setHeld(a, true)
-		if done.GetRefused() && a.job != nil && a.job.Executor == orrery.ExecutorDocker {
+		if done.GetRefused() && a.job != nil && a.job.Executor == option.ExecutorDocker {
 			r.eligibility.noteNoEngine(a.member)
 		}
 		p := a.execution.GetProgress()

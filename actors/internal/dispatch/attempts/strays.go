@@ -1,10 +1,10 @@
 package attempts
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -42,9 +42,9 @@ type Strays struct {
 	members *members.Table
 	table   *Table
 
-	byMember map[*members.Member]map[orrery.Fence]*Stray
-	reading  map[orrery.ExecutionID][]*Stray // the strays that wait for their execution to be read
-	claims   map[*members.Member]int         // how many claims each member has made since the last tick
+	byMember map[*members.Member]map[execution.Fence]*Stray
+	reading  map[execution.ID][]*Stray // the strays that wait for their execution to be read
+	claims   map[*members.Member]int   // how many claims each member has made since the last tick
 }
 
 // Stray is an attempt that a member holds although the state does not count it as running.
@@ -75,8 +75,8 @@ func (s *Stray) blocksMember() bool {
 func newStrays(lead *leadership.State, reads *leadership.Reads, all *members.Table, table *Table) *Strays {
 	return &Strays{
 		lead: lead, reads: reads, members: all, table: table,
-		byMember: make(map[*members.Member]map[orrery.Fence]*Stray),
-		reading:  make(map[orrery.ExecutionID][]*Stray),
+		byMember: make(map[*members.Member]map[execution.Fence]*Stray),
+		reading:  make(map[execution.ID][]*Stray),
 		claims:   make(map[*members.Member]int),
 	}
 }
@@ -127,7 +127,7 @@ func (t *Strays) add(m *members.Member, ref *orrerypb.AttemptRef, ended bool) {
 		t.lead.Env.Emit(actor.ProbeStray)
 	}
 	if t.byMember[m] == nil {
-		t.byMember[m] = make(map[orrery.Fence]*Stray)
+		t.byMember[m] = make(map[execution.Fence]*Stray)
 	}
 	s := &Stray{member: m, ref: ref, ended: ended}
 	t.byMember[m][fenceOf(ref)] = s
@@ -141,12 +141,12 @@ func (t *Strays) add(m *members.Member, ref *orrerypb.AttemptRef, ended bool) {
 // addIfReturned makes a stray of an attempt that the state has just lost, if the member came back with the attempt
 // while the loss was being committed. The attempt was still open then, so the member's inventory did not reveal the
 // stray.
-func (t *Strays) addIfReturned(a *Attempt, reason orrery.Reason) {
+func (t *Strays) addIfReturned(a *Attempt, reason execution.Reason) {
 	if !a.held || !t.canResume() {
 		return
 	}
-	isAbandoned := reason == orrery.ReasonShutdown && t.lead.Has(feature.Abandoned)
-	if reason != orrery.ReasonSilent && !isAbandoned {
+	isAbandoned := reason == execution.ReasonShutdown && t.lead.Has(feature.Abandoned)
+	if reason != execution.ReasonSilent && !isAbandoned {
 		return
 	}
 	if a.member.HasSession() && !t.table.on(a.member).unreconciled {
@@ -241,6 +241,6 @@ func (t *Strays) cancelTolerated(covers func(*orrerypb.AttemptRef) bool) {
 
 func (t *Strays) cancel(s *Stray) {
 	s.step = strayCancelled
-	order := &orrerypb.CancelAttempt{Term: t.lead.Term, Attempt: s.ref, Reason: string(orrery.ReasonSilent)}
+	order := &orrerypb.CancelAttempt{Term: t.lead.Term, Attempt: s.ref, Reason: string(execution.ReasonSilent)}
 	t.members.Send(s.member, order)
 }

@@ -1,8 +1,9 @@
 package attempts
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -10,7 +11,7 @@ import (
 
 // TakeWaiting returns the strays that have waited for an execution to be read. The caller must pass each to
 // [Strays.Resolve].
-func (t *Strays) TakeWaiting(id orrery.ExecutionID) []*Stray {
+func (t *Strays) TakeWaiting(id execution.ID) []*Stray {
 	strays := t.reading[id]
 	delete(t.reading, id)
 	return strays
@@ -44,7 +45,7 @@ func (t *Strays) Resolve(s *Stray, je store.JobExecution) (unblocked bool) {
 		t.proposeResume(s)
 	case s.ended || !t.canResume():
 		return t.remove(s)
-	case resumable && je.Definition.Job.Delivery == orrery.DeliveryExclusive:
+	case resumable && je.Definition.Job.Delivery == job.DeliveryExclusive:
 		s.awaited = true
 		t.cancel(s)
 	default:
@@ -63,7 +64,8 @@ func (s *Stray) isLatestAndLost(je store.JobExecution) bool {
 	}
 	a := attempts[len(attempts)-1]
 	return a.GetFence() == s.ref.GetFence() && a.GetMember() == s.member.Name &&
-		a.GetAdmission() == s.member.Admission() && a.GetOutcome() == uint32(orrery.OutcomeLost) && a.GetResult() == nil
+		a.GetAdmission() == s.member.Admission() && a.GetOutcome() == uint32(execution.OutcomeLost) &&
+		a.GetResult() == nil
 }
 
 // isCancelledIn reports whether the stray's whole execution is cancelled, or the stray's slot alone.
@@ -76,9 +78,9 @@ func (s *Stray) mayFinish(je store.JobExecution) bool {
 	if je.Execution == nil || je.Definition == nil || s.isCancelledIn(je) {
 		return false
 	}
-	job := je.Definition.Job
+	j := je.Definition.Job
 	id, _ := wire.ToAttempt(s.ref)
-	return job.Delivery != orrery.DeliveryExclusive || !isRestartable(job, je.Execution, id)
+	return j.Delivery != job.DeliveryExclusive || !isRestartable(j, je.Execution, id)
 }
 
 // ResumeProposal is a pending Resume command.

@@ -5,11 +5,11 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -23,24 +23,24 @@ type Table struct {
 	lead    *leadership.State
 	members *members.Table
 
-	byFence     map[orrery.Fence]*Attempt
-	byExecution map[orrery.ExecutionID][]*Attempt
+	byFence     map[execution.Fence]*Attempt
+	byExecution map[execution.ID][]*Attempt
 	byMember    members.Map[workload]
 
-	perJob       map[orrery.UID]int         // how many attempts each job has, among those whose execution has been read
-	blockers     map[orrery.ExecutionID]int // how many attempts of an execution block their siblings; see [Offers]
-	highestFence orrery.Fence               // the highest fence that was ever in the table
-	complete     bool                       // the attempts from before this leadership have all been read
+	perJob       map[job.UID]int      // how many attempts each job has, among those whose execution has been read
+	blockers     map[execution.ID]int // how many attempts of an execution block their siblings; see [Offers]
+	highestFence execution.Fence      // the highest fence that was ever in the table
+	complete     bool                 // the attempts from before this leadership have all been read
 
 	lostPods lostPods
 }
 
 // workload holds the attempts of one member.
 type workload struct {
-	attempts map[orrery.Fence]*Attempt
-	unsent   []orrery.Fence   // the attempts that may wait for capacity, ascending; some may have been sent or have ended
-	busy     int              // the total cost of the attempts that occupy the member
-	shares   placement.Shares // busy, by job and by host
+	attempts map[execution.Fence]*Attempt
+	unsent   []execution.Fence // the attempts that may wait for capacity, ascending; some may have been sent or have ended
+	busy     int               // the total cost of the attempts that occupy the member
+	shares   placement.Shares  // busy, by job and by host
 
 	// inventory lists the attempts that the member held when it asked for its session. While unreconciled is true, the
 	// inventory waits for the table to be complete, and no orders are sent for the member's attempts.
@@ -62,10 +62,10 @@ func newTable(lead *leadership.State, all *members.Table) *Table {
 	return &Table{
 		lead:        lead,
 		members:     all,
-		byFence:     make(map[orrery.Fence]*Attempt),
-		byExecution: make(map[orrery.ExecutionID][]*Attempt),
-		perJob:      make(map[orrery.UID]int),
-		blockers:    make(map[orrery.ExecutionID]int),
+		byFence:     make(map[execution.Fence]*Attempt),
+		byExecution: make(map[execution.ID][]*Attempt),
+		perJob:      make(map[job.UID]int),
+		blockers:    make(map[execution.ID]int),
 	}
 }
 
@@ -76,7 +76,7 @@ func (t *Table) IsComplete() bool { return t.complete }
 func (t *Table) All() iter.Seq[*Attempt] { return maps.Values(t.byFence) }
 
 // OfExecution returns the open attempts of an execution. The slice must not be modified.
-func (t *Table) OfExecution(id orrery.ExecutionID) []*Attempt { return t.byExecution[id] }
+func (t *Table) OfExecution(id execution.ID) []*Attempt { return t.byExecution[id] }
 
 // HasAny reports whether any open attempt is assigned to a member.
 func (t *Table) HasAny(m *members.Member) bool { return len(t.on(m).attempts) > 0 }
@@ -93,7 +93,7 @@ func (t *Table) HasUndelivered(m *members.Member) bool {
 
 // FenceFloor returns the fence below which a member will never have to start another attempt. The member can reject
 // delayed orders below the floor without remembering each attempt. The floor is 0 until the table is complete.
-func (t *Table) FenceFloor(m *members.Member) orrery.Fence {
+func (t *Table) FenceFloor(m *members.Member) execution.Fence {
 	if !t.complete {
 		return 0
 	}
@@ -129,8 +129,8 @@ func (t *Table) SetCost(a *Attempt, cost int) {
 }
 
 // HolderOf returns whom the attempts of an execution of job are charged to.
-func HolderOf(job *orrery.Job, x *orrerypb.ExecutionRecord) placement.Holder {
-	return jobs.HolderOf(job, func() (orrery.Values, error) { return store.ValuesOf(job, x) })
+func HolderOf(j *job.Job, x *orrerypb.ExecutionRecord) placement.Holder {
+	return job.HolderOf(j, func() (job.Values, error) { return store.ValuesOf(j, x) })
 }
 
 func (t *Table) on(m *members.Member) *workload { return t.byMember.Of(m) }
@@ -171,7 +171,7 @@ func (t *Table) subjectOf(msg aboutAttempt) *Attempt {
 }
 
 // add returns the attempt with a fence, and adds the attempt if the table lacks it.
-func (t *Table) add(id orrery.AttemptID, fence orrery.Fence, member string, incarnation uint64) *Attempt {
+func (t *Table) add(id execution.AttemptID, fence execution.Fence, member string, incarnation uint64) *Attempt {
 	if a := t.byFence[fence]; a != nil {
 		return a
 	}
@@ -181,7 +181,7 @@ func (t *Table) add(id orrery.AttemptID, fence orrery.Fence, member string, inca
 	t.highestFence = max(t.highestFence, fence)
 	w := t.on(a.member)
 	if w.attempts == nil {
-		w.attempts = make(map[orrery.Fence]*Attempt)
+		w.attempts = make(map[execution.Fence]*Attempt)
 	}
 	w.attempts[fence] = a
 	t.SetCost(a, queue.SlotCost)
@@ -208,11 +208,11 @@ func (t *Table) describe(a *Attempt, je store.JobExecution, slot *orrerypb.SlotR
 	}
 	t.setOrphan(a, a.orphan || a.markedOrphan) // this also sets the cost, now that the job is known
 	if reason := x.GetCancelling(); reason != "" {
-		a.cancelling = orrery.Reason(reason)
+		a.cancelling = execution.Reason(reason)
 	} else if slot.GetCancelling() {
-		a.cancelling = orrery.ReasonUser
+		a.cancelling = execution.ReasonUser
 	}
-	t.perJob[orrery.UID(x.GetUid())]++
+	t.perJob[job.UID(x.GetUid())]++
 }
 
 // remove takes an attempt out of the table, and frees its capacity.
@@ -220,7 +220,7 @@ func (t *Table) remove(a *Attempt) {
 	delete(t.byFence, a.fence)
 	t.endOfferWait(a)
 	if a.execution != nil {
-		uid := orrery.UID(a.execution.GetUid())
+		uid := job.UID(a.execution.GetUid())
 		t.perJob[uid]--
 		if t.perJob[uid] == 0 {
 			delete(t.perJob, uid)
@@ -267,7 +267,7 @@ func (t *Table) hasRoomFor(a *Attempt) bool {
 }
 
 // asOccupied describes a member with only the attempts that occupy it.
-func (t *Table) asOccupied(m *members.Member) orrery.Candidate {
+func (t *Table) asOccupied(m *members.Member) placement.Candidate {
 	c := m.Candidate()
 	c.Running = t.on(m).busy
 	if m.Report.DefaultSlots {
@@ -351,6 +351,8 @@ func (t *Table) awaitsOffer(a *Attempt) bool {
 	return a.offer != 0 || (a.id.N == 1 && !a.independent && t.blockers[a.id.Execution] > 0)
 }
 
-func fenceOf(ref *orrerypb.AttemptRef) orrery.Fence { return orrery.Fence(ref.GetFence()) }
+func fenceOf(ref *orrerypb.AttemptRef) execution.Fence { return execution.Fence(ref.GetFence()) }
 
-func sortedFences[V any](m map[orrery.Fence]V) []orrery.Fence { return slices.Sorted(maps.Keys(m)) }
+func sortedFences[V any](m map[execution.Fence]V) []execution.Fence {
+	return slices.Sorted(maps.Keys(m))
+}

@@ -5,12 +5,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -59,8 +60,8 @@ type forecast struct {
 	stopTimer func()    // nil if the BurstTimer is not set
 	ref       uint64    // the reference of the pending query for a page of jobs
 
-	examined   int                // how many jobs have been read
-	candidates []orrery.Candidate // their load includes the calls that have been forecast so far
+	examined   int                   // how many jobs have been read
+	candidates []placement.Candidate // their load includes the calls that have been forecast so far
 
 	calls map[string]map[string]*orrerypb.ExpectedCalls // by member, and then by connection and scope
 }
@@ -98,7 +99,7 @@ func (b *Bursts) IsStale(t BurstTimer) bool { return b.next.stopTimer == nil || 
 // Awaits reports whether ref is the reference of the pending query.
 func (b *Bursts) Awaits(ref uint64) bool { return ref == b.next.ref }
 
-func (b *Bursts) readPage(after orrery.UID) {
+func (b *Bursts) readPage(after job.UID) {
 	b.next.ref = b.lead.Query(func(ref uint64) any {
 		return actor.ReadBurst{ReplyTo: actor.DispatcherName, Ref: ref, At: b.next.at, After: after, Limit: burstPage}
 	})
@@ -108,7 +109,7 @@ func (b *Bursts) readPage(after orrery.UID) {
 // members.
 func (b *Bursts) Read(page actor.BurstRead) {
 	f := &b.next
-	var pauses orrery.Pauses
+	var pauses pause.Pauses
 	if b.lead.Catalog != nil {
 		pauses = b.lead.Catalog.JobPauses(f.at, f.at)
 	}
@@ -119,7 +120,7 @@ func (b *Bursts) Read(page actor.BurstRead) {
 	}
 	f.examined += len(page.Jobs)
 	if len(page.Jobs) == burstPage && f.examined < maxForecast && members.HaveCapacity(f.candidates) {
-		b.readPage(orrery.UID(page.Jobs[burstPage-1].Record.GetUid()))
+		b.readPage(job.UID(page.Jobs[burstPage-1].Record.GetUid()))
 		return
 	}
 	b.sendForecast()
@@ -129,25 +130,25 @@ func (b *Bursts) Read(page actor.BurstRead) {
 // forecastCall chooses the members that a job will get at its due time if nothing changes until then, and counts one
 // call on each. It ignores jobs that open no connection, or that will not start at once.
 func (b *Bursts) forecastCall(due store.DueJob) {
-	f, job := &b.next, &due.Job
-	options, key := job.ConnectionOptions()
+	f, j := &b.next, &due.Job
+	options, key := j.ConnectionOptions()
 	if options == nil || !actor.StartsAtOnce(b.lead.Catalog, due) {
 		return
 	}
-	key += job.Scope()
-	p := b.lead.Placement(job)
+	key += j.Scope()
+	p := b.lead.Placement(j)
 	p.Needs |= due.Needs
 	for _, name := range p.Choose(f.candidates, actor.SpreadKey(due)) {
-		c := &f.candidates[slices.IndexFunc(f.candidates, func(c orrery.Candidate) bool { return c.Member == name })]
-		c.Running += b.members.FindOrAdd(name).Charge(jobs.CallCost)
+		c := &f.candidates[slices.IndexFunc(f.candidates, func(c placement.Candidate) bool { return c.Member == name })]
+		c.Running += b.members.FindOrAdd(name).Charge(job.CallCost)
 		if f.calls[name] == nil {
 			f.calls[name] = map[string]*orrerypb.ExpectedCalls{}
 		}
 		if f.calls[name][key] == nil {
 			f.calls[name][key] = &orrerypb.ExpectedCalls{
-				Executor:    job.Executor,
+				Executor:    j.Executor,
 				Options:     options,
-				Confinement: wire.FromConfinement(b.lead.Catalog.Confinement(job).On(*c)),
+				Confinement: wire.FromConfinement(b.lead.Catalog.Confinement(j).On(*c)),
 			}
 		}
 		f.calls[name][key].Count++

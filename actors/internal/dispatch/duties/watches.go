@@ -7,11 +7,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -116,11 +116,13 @@ func (w *Watches) distribute() {
 // chooseWatchers returns the members that follow a trigger whose job has the placement p. Every member that could run
 // the job watches for files, but only a few listen to a broker. A remote worker never listens, because a listener has
 // the broker's secrets and could invent messages.
-func (w *Watches) chooseWatchers(t *orrerypb.WatchedTrigger, p orrery.Placement, among []orrery.Candidate) []string {
-	p.Targets = orrery.TargetsAll
+func (w *Watches) chooseWatchers(
+	t *orrerypb.WatchedTrigger, p placement.Placement, among []placement.Candidate,
+) []string {
+	p.Targets = placement.TargetsAll
 	p.Needs |= placement.Triggers
 	names := p.Choose(among, 0)
-	if t.GetTrigger().GetKind() == orrery.TriggerFile {
+	if t.GetTrigger().GetKind() == option.TriggerFile {
 		return names
 	}
 	if !w.lead.Env.Knob(actor.KnobBrokerToWorker) {
@@ -136,7 +138,7 @@ func (w *Watches) chooseWatchers(t *orrerypb.WatchedTrigger, p orrery.Placement,
 // confined returns a copy of a watch whose files are read as the user that the job's scope prescribes. The user goes
 // into the hash, so that a change of user is sent to the member. With a nil confinement, the watch is returned
 // unchanged.
-func confined(w store.Watched, c *orrery.Confinement) store.Watched {
+func confined(w store.Watched, c *placement.Confinement) store.Watched {
 	if c != nil {
 		w.Watch = proto.CloneOf(w.Watch)
 		w.Watch.Confinement = wire.FromConfinement(c)

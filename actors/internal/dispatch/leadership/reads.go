@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // PageSize is how many executions one query requests. Reading that many takes the Store some milliseconds.
@@ -23,22 +23,22 @@ func (s *State) Query(build func(ref uint64) any) (ref uint64) {
 type Reads struct {
 	lead *State
 
-	wanted    map[orrery.ExecutionID]bool  // the executions that have not been requested yet
-	slots     map[orrery.ExecutionID][]int // the slots to read with them; see [store.State.ExecutionsWith]
-	requested []orrery.ExecutionID         // the executions in the pending query
-	ref       uint64                       // the reference of the pending query; 0 if there is none
+	wanted    map[execution.ID]bool  // the executions that have not been requested yet
+	slots     map[execution.ID][]int // the slots to read with them; see [store.State.ExecutionsWith]
+	requested []execution.ID         // the executions in the pending query
+	ref       uint64                 // the reference of the pending query; 0 if there is none
 }
 
 // NewReads returns a Reads that wants nothing.
 func NewReads(lead *State) *Reads {
-	return &Reads{lead: lead, wanted: make(map[orrery.ExecutionID]bool), slots: make(map[orrery.ExecutionID][]int)}
+	return &Reads{lead: lead, wanted: make(map[execution.ID]bool), slots: make(map[execution.ID][]int)}
 }
 
 // Want adds an execution to a coming query.
-func (r *Reads) Want(id orrery.ExecutionID) { r.wanted[id] = true }
+func (r *Reads) Want(id execution.ID) { r.wanted[id] = true }
 
 // WantSlot adds an execution and one of its slots to a coming query.
-func (r *Reads) WantSlot(id orrery.ExecutionID, slot int) {
+func (r *Reads) WantSlot(id execution.ID, slot int) {
 	r.Want(id)
 	if slot > 0 { // every answer includes slot 0
 		r.slots[id] = append(r.slots[id], slot)
@@ -46,7 +46,7 @@ func (r *Reads) WantSlot(id orrery.ExecutionID, slot int) {
 }
 
 // WillRead reports whether a slot other than 0 is wanted and has not been requested yet.
-func (r *Reads) WillRead(id orrery.ExecutionID, slot int) bool {
+func (r *Reads) WillRead(id execution.ID, slot int) bool {
 	return slices.Contains(r.slots[id], slot)
 }
 
@@ -57,12 +57,12 @@ func (r *Reads) Send() {
 	}
 	ids := slices.Sorted(maps.Keys(r.wanted))
 	ids = ids[:min(len(ids), PageSize)]
-	var slots map[orrery.ExecutionID][]int
+	var slots map[execution.ID][]int
 	for _, id := range ids {
 		delete(r.wanted, id)
 		if r.slots[id] != nil {
 			if slots == nil {
-				slots = map[orrery.ExecutionID][]int{}
+				slots = map[execution.ID][]int{}
 			}
 			slots[id] = r.slots[id]
 			delete(r.slots, id)
@@ -78,7 +78,7 @@ func (r *Reads) Send() {
 func (r *Reads) Awaits(ref uint64) bool { return ref == r.ref }
 
 // Answered ends the pending query, and returns the executions that it asked for, oldest first.
-func (r *Reads) Answered() []orrery.ExecutionID {
+func (r *Reads) Answered() []execution.ID {
 	ids := r.requested
 	r.ref = 0
 	r.requested = nil

@@ -3,10 +3,11 @@ package leadership
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -28,7 +29,7 @@ type State struct {
 	OldLeasesEnd actor.Uptime
 
 	Clock    actor.Clock // the cluster's time, which a new leader may have to find first
-	Config   orrery.ClusterConfig
+	Config   job.ClusterConfig
 	Catalog  *store.Catalog // the pauses, scopes and resources; nil until the Store sends a catalog
 	Version  uint32         // the version of Apply, which decides what commands the state understands
 	Archives bool           // the cluster has an archive, to which members send the output of attempts
@@ -64,7 +65,7 @@ func (s *State) Begin(m actor.LeadershipGained) {
 }
 
 // PredatesRestore reports whether a fencing token was issued before the state was last restored.
-func (s *State) PredatesRestore(f orrery.Fence) bool { return uint64(f)/restore.IDGap < s.restores }
+func (s *State) PredatesRestore(f execution.Fence) bool { return uint64(f)/restore.IDGap < s.restores }
 
 // LeadsIn reports whether this server leads, and does so in the given term.
 func (s *State) LeadsIn(term uint64) bool { return s.Term != 0 && term == s.Term }
@@ -94,12 +95,12 @@ func (s *State) LostAfter() time.Duration {
 
 // Placement returns the rules that select the members for a job, under the current settings and scopes. The result
 // says nothing about the resources that the job uses.
-func (s *State) Placement(job *orrery.Job) orrery.Placement {
+func (s *State) Placement(job *job.Job) placement.Placement {
 	return s.Catalog.Placement(job, s.Config)
 }
 
 // PlacementWithUses is [State.PlacementWithSlots] for a job that uses resources, and [State.Placement] for other jobs.
-func (s *State) PlacementWithUses(job *orrery.Job) orrery.Placement {
+func (s *State) PlacementWithUses(job *job.Job) placement.Placement {
 	if len(job.Uses) == 0 {
 		return s.Placement(job)
 	}
@@ -108,14 +109,14 @@ func (s *State) PlacementWithUses(job *orrery.Job) orrery.Placement {
 
 // PlacementWithSlots adds to [State.Placement] what one attempt uses of its member: the member's own resources, and
 // always the resource "slots", in units of cost. Resources of the whole cluster are left out.
-func (s *State) PlacementWithSlots(job *orrery.Job) orrery.Placement {
-	p := s.Placement(job)
+func (s *State) PlacementWithSlots(j *job.Job) placement.Placement {
+	p := s.Placement(j)
 	p.Uses = map[string]int64{}
-	for name, n := range job.Uses {
+	for name, n := range j.Uses {
 		if _, ofCluster := s.Catalog.Capacity(name); !ofCluster {
 			p.Uses[name] = n
 		}
 	}
-	p.Uses[orrery.ResourceSlots] = int64(jobs.Cost(job))
+	p.Uses[placement.ResourceSlots] = int64(job.Cost(j))
 	return p
 }

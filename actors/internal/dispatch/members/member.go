@@ -3,7 +3,6 @@ package members
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -96,7 +95,7 @@ func (m *Member) HasUnrecordedBoot() bool {
 
 // IsSelectedBy reports whether a placement's tags match the member and, for a remote worker, allow that worker. Load,
 // executors and resources play no part.
-func (m *Member) IsSelectedBy(p orrery.Placement) bool {
+func (m *Member) IsSelectedBy(p placement.Placement) bool {
 	return p.Matches(m.Roster.Tags) && m.Roster.Remote.Takes(p)
 }
 
@@ -115,8 +114,8 @@ func (m *Member) executors() []string {
 func (m *Member) Charge(cost int) int { return actor.ChargedCost(cost, m.Report.DefaultSlots) }
 
 // Candidate describes the member in the form from which a placement chooses. Reserved capacity counts as used.
-func (m *Member) Candidate() orrery.Candidate {
-	c := orrery.Candidate{
+func (m *Member) Candidate() placement.Candidate {
+	c := placement.Candidate{
 		Member: m.Name, Tags: m.Roster.Tags, Running: m.Load + m.Reserved,
 		Slots: m.Report.Capacity, Executors: m.executors(), Has: m.Report.resources, Missing: m.Report.Missing,
 		RunAs: m.Report.runAs, TagsLost: m.TagsLost(), Remote: m.Roster.Remote, Sick: m.Report.Sick,
@@ -134,7 +133,7 @@ func (m *Member) Place() *orrerypb.Place {
 }
 
 // Idle returns a copy of the candidates in which nothing runs on any of them.
-func Idle(candidates []orrery.Candidate) []orrery.Candidate {
+func Idle(candidates []placement.Candidate) []placement.Candidate {
 	idle := slices.Clone(candidates)
 	for i := range idle {
 		idle[i].Running = 0
@@ -143,13 +142,15 @@ func Idle(candidates []orrery.Candidate) []orrery.Candidate {
 }
 
 // HaveCapacity reports whether at least one of the candidates is not full.
-func HaveCapacity(candidates []orrery.Candidate) bool {
-	return slices.ContainsFunc(candidates, func(c orrery.Candidate) bool { return c.Slots == 0 || c.Running < c.Slots })
+func HaveCapacity(candidates []placement.Candidate) bool {
+	return slices.ContainsFunc(
+		candidates, func(c placement.Candidate) bool { return c.Slots == 0 || c.Running < c.Slots },
+	)
 }
 
 // HaveSpare reports whether at least one of the candidates could take a job that holds nothing there.
-func HaveSpare(candidates []orrery.Candidate) bool {
-	return slices.ContainsFunc(candidates, func(c orrery.Candidate) bool {
+func HaveSpare(candidates []placement.Candidate) bool {
+	return slices.ContainsFunc(candidates, func(c placement.Candidate) bool {
 		return placement.HasSlotFor(c, placement.Holder{})
 	})
 }

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/queue"
@@ -27,8 +26,8 @@ type Report struct {
 	// can keep others out, see [placement.Shares].
 	DefaultSlots bool
 
-	Missing       orrery.Features // the features that the member's release lacks
-	PreparesCalls bool            // the member's release understands ExpectCalls
+	Missing       placement.Features // the features that the member's release lacks
+	PreparesCalls bool               // the member's release understands ExpectCalls
 
 	executors []string
 	runAs     string

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 )
 
 const (
@@ -135,11 +135,11 @@ func (t *Table) InTouch(m *Member) bool {
 }
 
 // Pauses returns the pauses of members that are in force now.
-func (t *Table) Pauses() orrery.Pauses { return t.PausesAround(time.Time{}) }
+func (t *Table) Pauses() pause.Pauses { return t.PausesAround(time.Time{}) }
 
 // PausesAround returns the pauses of members that are in force at any time between now and the stamp of a command. The
 // stamp may lie slightly in the future. A zero stamp means now.
-func (t *Table) PausesAround(stamp time.Time) orrery.Pauses {
+func (t *Table) PausesAround(stamp time.Time) pause.Pauses {
 	if t.lead.Catalog == nil || t.lead.Env.Knob(actor.KnobPlaceOnPausedMember) {
 		return nil
 	}
@@ -152,7 +152,7 @@ func (t *Table) PausesAround(stamp time.Time) orrery.Pauses {
 
 // IsPaused reports whether one of the pauses covers a member, and emits a probe if so. Pauses select members by tags,
 // so a member whose tags gossip has lost counts as covered by every pause.
-func (t *Table) IsPaused(m *Member, pauses orrery.Pauses) bool {
+func (t *Table) IsPaused(m *Member, pauses pause.Pauses) bool {
 	if len(pauses) == 0 || (!m.TagsLost() && len(pauses.OfMember(m.Roster.Tags)) == 0) {
 		return false
 	}

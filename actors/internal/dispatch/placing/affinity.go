@@ -3,11 +3,13 @@ package placing
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 )
 
@@ -26,21 +28,21 @@ type Affinity struct {
 // to full members, and would otherwise starve the slot. Any other slot avoids the members of its execution's other
 // slots and, if the job asks for a different member, the member of its previous attempt. A run that a file has
 // triggered is retried on a member that has seen the file.
-func (f *Affinity) choose(w *waiter, candidates []orrery.Candidate) []string {
-	job, home := w.Work.job(), w.Work.home
-	p := f.lead.Placement(job)
+func (f *Affinity) choose(w *waiter, candidates []placement.Candidate) []string {
+	j, home := w.Work.job(), w.Work.home
+	p := f.lead.Placement(j)
 	previous, avoid := w.Work.previous, f.membersOfOtherSlots(w)
 
 	// A tag can ask for a number of members, which is meant for all slots together. So the tags are checked here, and
 	// the choice is left to a placement without tags. Whether a remote worker takes the job depends on the tags, so
 	// that is checked here too.
-	matching := slices.DeleteFunc(slices.Clone(candidates), func(c orrery.Candidate) bool {
+	matching := slices.DeleteFunc(slices.Clone(candidates), func(c placement.Candidate) bool {
 		return (!p.Matches(c.Tags) && !f.lead.Env.Knob(actor.KnobIgnoreTags)) || home.excludes(c) || !c.Remote.Takes(p)
 	})
 	for i := range matching {
-		matching[i].Remote = orrery.Remote{}
+		matching[i].Remote = placement.Remote{}
 	}
-	single := orrery.Placement{
+	single := placement.Placement{
 		Job:         p.Job,
 		Host:        w.Work.holder.Host,
 		Executor:    p.Executor,
@@ -50,15 +52,15 @@ func (f *Affinity) choose(w *waiter, candidates []orrery.Candidate) []string {
 		Confinement: p.Confinement,
 	}
 
-	switch wantsOther := job.Retry.Node == orrery.RetryDifferent && !w.IsNewItem(); {
+	switch wantsOther := j.Retry.Node == job.RetryDifferent && !w.IsNewItem(); {
 	case f.staysOnMember(w):
-		matching = slices.DeleteFunc(matching, func(c orrery.Candidate) bool { return c.Member != previous })
-		single.Targets = orrery.TargetsAll // such a placement accepts a full member
+		matching = slices.DeleteFunc(matching, func(c placement.Candidate) bool { return c.Member != previous })
+		single.Targets = placement.TargetsAll // such a placement accepts a full member
 	case wantsOther && f.expectsOtherMember(p, previous):
-		matching = slices.DeleteFunc(matching, func(c orrery.Candidate) bool { return c.Member == previous })
+		matching = slices.DeleteFunc(matching, func(c placement.Candidate) bool { return c.Member == previous })
 	case wantsOther:
 		// Without an unused member, the slot's previous member is a better choice than the member of another slot.
-		unused := func(c orrery.Candidate) bool { return c.Member != previous && !slices.Contains(avoid, c.Member) }
+		unused := func(c placement.Candidate) bool { return c.Member != previous && !slices.Contains(avoid, c.Member) }
 		if slices.ContainsFunc(matching, unused) {
 			avoid = append(avoid, previous)
 		}
@@ -89,7 +91,7 @@ func (f *Affinity) membersOfOtherSlots(w *waiter) (names []string) {
 
 // expectsOtherMember reports whether this leader is new, and a member other than previous will probably be eligible in
 // a moment: p selects the member and it is alive, but it has not confirmed a session yet.
-func (f *Affinity) expectsOtherMember(p orrery.Placement, previous string) bool {
+func (f *Affinity) expectsOtherMember(p placement.Placement, previous string) bool {
 	if f.lead.Since(f.lead.BeganAt) >= f.lead.Beats(members.FreshBeats) {
 		return false
 	}
@@ -105,7 +107,7 @@ func (f *Affinity) staysOnMember(w *waiter) bool {
 	if f.isPinned(w) {
 		return true
 	}
-	same := w.Work.job().Retry.Node == orrery.RetrySame && w.Kind == queue.Retry
+	same := w.Work.job().Retry.Node == job.RetrySame && w.Kind == queue.Retry
 	return same && (!f.hasWaitedTooLong(w) || f.isBack(w)) && f.mayReturn(w.Work.previous)
 }
 
@@ -113,7 +115,7 @@ func (f *Affinity) staysOnMember(w *waiter) bool {
 func (f *Affinity) isBack(w *waiter) bool {
 	p := f.lead.PlacementWithUses(w.Work.job())
 	p.Needs |= w.Work.needs
-	return slices.ContainsFunc(f.eligibility.Candidates(), func(c orrery.Candidate) bool {
+	return slices.ContainsFunc(f.eligibility.Candidates(), func(c placement.Candidate) bool {
 		return c.Member == w.Work.previous && p.Suits(c)
 	})
 }
@@ -126,8 +128,8 @@ func (f *Affinity) isPinned(w *waiter) bool {
 	if w.Work.fansOut() {
 		return !x.GetProgress().GetItems()
 	}
-	return w.Work.job().Placement(f.lead.Config).Targets == orrery.TargetsAll ||
-		orrery.CauseKind(x.GetCause()) == orrery.CauseBoot || len(x.GetMembers()) > 0
+	return w.Work.job().Placement(f.lead.Config).Targets == placement.TargetsAll ||
+		execution.CauseKind(x.GetCause()) == execution.CauseBoot || len(x.GetMembers()) > 0
 }
 
 // hasWaitedTooLong reports whether a slot's previous member has been unavailable for misfire_after.
@@ -145,7 +147,7 @@ func (f *Affinity) mayReturn(name string) bool {
 // waits until the state has the current boot id. Recording a new id ends the slot, and the job runs only for the new
 // boot.
 func (f *Affinity) awaitsBootRecord(w *waiter) bool {
-	if orrery.CauseKind(w.Work.read.Execution.GetCause()) != orrery.CauseBoot {
+	if execution.CauseKind(w.Work.read.Execution.GetCause()) != execution.CauseBoot {
 		return false
 	}
 	m := f.members.Find(w.Work.previous)

@@ -3,12 +3,13 @@ package placing
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // stragglerBeats is how many heartbeat intervals may pass between the first and the last remote worker that return from
@@ -30,14 +31,14 @@ type Attendance struct {
 
 // mustWait reports whether work for several members must wait a moment, because it might leave out a healthy member.
 // No event marks the end of the wait: each tick tries the waiting runs again.
-func (t *Attendance) mustWait(p orrery.Placement) bool {
+func (t *Attendance) mustWait(p placement.Placement) bool {
 	return p.Count() != 1 && (t.awaitsStraggler(p) || t.awaitsTags(p))
 }
 
 // awaitsStraggler reports whether a member that p selects is missing, while all the others have only just come back.
 // After an election, a frozen leader or the outage of a whole site, members return one by one. Without a wait, the run
 // would start only on the first of them, and count as a success.
-func (t *Attendance) awaitsStraggler(p orrery.Placement) bool {
+func (t *Attendance) awaitsStraggler(p placement.Placement) bool {
 	var anyPresent, anyMissing bool
 	for _, m := range t.members.All() {
 		switch {
@@ -59,10 +60,10 @@ func (t *Attendance) awaitsStraggler(p orrery.Placement) bool {
 
 // isJustBack reports whether a member has come back so recently that others may still be on their way. Members that
 // are connected are all heard within one heartbeat interval. A run on all members also waits for those that must dial.
-func (t *Attendance) isJustBack(m *members.Member, p orrery.Placement) bool {
+func (t *Attendance) isJustBack(m *members.Member, p placement.Placement) bool {
 	hasDialed := m.ReturnedAt != 0 && t.lead.Since(m.ReturnedAt) < t.lead.Beats(stragglerBeats)
 	heardFor := t.lead.Since(max(t.lead.BeganAt, m.Session.ResumedAt))
-	return heardFor < t.lead.Beats(1) || (hasDialed && p.Targets == orrery.TargetsAll)
+	return heardFor < t.lead.Beats(1) || (hasDialed && p.Targets == placement.TargetsAll)
 }
 
 // mayFollow reports whether a missing member may be healthy. That includes a remote worker without a link, because the
@@ -82,7 +83,7 @@ func (t *Attendance) expects(m *members.Member) bool {
 }
 
 // awaitsTags reports whether a member that has just appeared might miss the work only because its tags are unknown.
-func (t *Attendance) awaitsTags(p orrery.Placement) bool {
+func (t *Attendance) awaitsTags(p placement.Placement) bool {
 	return slices.ContainsFunc(t.members.All(), func(m *members.Member) bool {
 		if !m.TagsLost() || t.lead.Since(m.AppearedAt) >= t.lead.Beats(members.FreshBeats) {
 			return false
@@ -93,7 +94,7 @@ func (t *Attendance) awaitsTags(p orrery.Placement) bool {
 
 // listAwayForJob is listAway for a run that gets its members by an Assign. A run that a file has triggered is meant
 // only for the members that have seen the file, so it misses no others.
-func (t *Attendance) listAwayForJob(job *orrery.Job, home fileHome, reserved []reservation) {
+func (t *Attendance) listAwayForJob(job *job.Job, home fileHome, reserved []reservation) {
 	if len(home.members) == 0 {
 		t.listAway(t.lead.PlacementWithUses(job), reserved)
 	}
@@ -102,8 +103,8 @@ func (t *Attendance) listAwayForJob(job *orrery.Job, home fileHome, reserved []r
 // listAway records which members a run on all members goes without, in the field Away of the run's first place. It
 // omits members that have left, and members that are known to lack the executor, a resource or the user. A remote
 // worker suits only jobs of its own scope, so no team learns the names of another team's workers.
-func (t *Attendance) listAway(p orrery.Placement, reserved []reservation) {
-	if p.Targets != orrery.TargetsAll || !t.lead.Has(feature.LeftOut) {
+func (t *Attendance) listAway(p placement.Placement, reserved []reservation) {
+	if p.Targets != placement.TargetsAll || !t.lead.Has(feature.LeftOut) {
 		return
 	}
 	placed := make(map[string]bool, len(reserved))
@@ -122,7 +123,7 @@ func (t *Attendance) listAway(p orrery.Placement, reserved []reservation) {
 }
 
 // mayEverSuit reports whether a member could take the work once it is present and upgraded, as far as the leader knows.
-func mayEverSuit(m *members.Member, p orrery.Placement) bool {
+func mayEverSuit(m *members.Member, p placement.Placement) bool {
 	c := m.Candidate()
 	c.Missing = 0
 	if m.Drains() { // every agent drains before it stops, and then no longer reports its executors

@@ -1,10 +1,10 @@
 package placing
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 )
 
@@ -67,7 +67,7 @@ func (b *Backlog) pageArrived() { b.ref = 0 }
 
 // proposed lets sweeps visit a run again, now that the command that was to start the run has its outcome. stale says
 // that the state has rejected a choice of members because of an edit, and failed that the command changed nothing.
-func (b *Backlog) proposed(id orrery.ExecutionID, stale, failed bool) {
+func (b *Backlog) proposed(id execution.ID, stale, failed bool) {
 	b.queue.Backlog.Settle(id)
 	if stale {
 		b.SweepAll() // the sweep that followed the edit has skipped this run, whose command was pending

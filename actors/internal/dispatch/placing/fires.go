@@ -4,12 +4,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/clocks"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -161,7 +161,7 @@ func (s *Fires) fire(f *firing) {
 func (s *Fires) takeItems(f *firing) (items []*orrerypb.FireItem, reserved []reservation) {
 	candidates := s.eligibility.CandidatesAround(f.due.At)
 	round := s.rounds.begin(candidates)
-	var idle []orrery.Candidate // stays nil unless calls may be held back
+	var idle []placement.Candidate // stays nil unless calls may be held back
 	if !f.overdue && s.results.PerSecond() >= busyResults {
 		idle = members.Idle(candidates)
 	}
@@ -219,7 +219,7 @@ func (s *Fires) chooseMembers(due actor.DueItem, in *round) []reservation {
 // holdsBack reports whether a call stays out of the log for now, because its members are full or it would queue behind
 // many other calls. While only spare capacity is left, a call that can use it queues behind nothing. A call that would
 // find no member even among the idle candidates gains nothing by waiting.
-func (s *Fires) holdsBack(due actor.DueItem, candidates, idle []orrery.Candidate) bool {
+func (s *Fires) holdsBack(due actor.DueItem, candidates, idle []placement.Candidate) bool {
 	if !due.Start || !store.Yields(due.Placement.Executor, due.Priority) {
 		return false
 	}

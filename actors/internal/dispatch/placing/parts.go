@@ -1,12 +1,13 @@
 package placing
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/clocks"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 )
 
@@ -35,8 +36,8 @@ func New(
 	p.Reservations = &Reservations{lead: lead, members: all, offers: open.Offers}
 	p.Resources = &Resources{
 		lead: lead, reads: reads, members: all, attempts: open.Table, reservations: p.Reservations,
-		grants: make(map[orrery.ExecutionID][]*grant),
-		rolls:  make(map[orrery.ExecutionID]*orrery.Job),
+		grants: make(map[execution.ID][]*grant),
+		rolls:  make(map[execution.ID]*job.Job),
 	}
 	p.Assigns = &Assigns{lead: lead, reservations: p.Reservations}
 	p.Backlog = &Backlog{lead: lead, members: all, queue: waiting}
@@ -48,9 +49,9 @@ func New(
 	}
 	p.Unplaced = &Unplaced{
 		lead: lead, reads: reads, clocks: keeper, queue: waiting, resources: p.Resources, assigns: p.Assigns,
-		checkAt: make(map[orrery.ExecutionID]actor.Uptime),
-		expired: make(map[orrery.ExecutionID]bool),
-		calls:   make(map[orrery.ExecutionID]bool),
+		checkAt: make(map[execution.ID]actor.Uptime),
+		expired: make(map[execution.ID]bool),
+		calls:   make(map[execution.ID]bool),
 	}
 	p.Holds = &Holds{lead: lead}
 	p.Rounds = &Rounds{

@@ -4,12 +4,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -45,31 +45,31 @@ type reservation struct {
 // has. The stamp alone is not enough, because several commands may share a stamp.
 type doubtKey struct {
 	stamp     int64
-	execution orrery.ExecutionID // 0 for a Fire, whose executions have no ids yet
-	slot      int                // the item's first slot
+	execution execution.ID // 0 for a Fire, whose executions have no ids yet
+	slot      int          // the item's first slot
 }
 
 // choose selects the members for a placement among some of a round's candidates, and reserves capacity on them. It
 // returns nil if the placement cannot be satisfied. key spreads the choices of different runs.
-func (r *Reservations) choose(in *round, p orrery.Placement, among []orrery.Candidate, key uint64) []reservation {
+func (r *Reservations) choose(in *round, p placement.Placement, among []placement.Candidate, key uint64) []reservation {
 	if r.lead.Env.Knob(actor.KnobIgnoreTags) {
 		p.Tags = nil
 	}
 	if r.lead.Env.Knob(actor.KnobIgnoreScope) {
 		p.Confinement = nil
 	}
-	cost := jobs.CostOf(p.Executor, p.Needs&placement.Pods != 0)
+	cost := job.CostOf(p.Executor, p.Needs&placement.Pods != 0)
 	return r.reserve(in.Candidates, p.Choose(among, key), placement.HolderOf(&p), cost)
 }
 
 // reserve claims capacity for one attempt of a job on each named member, and has an offer sent to each. It also adds the
 // cost to candidates, so that the rest of the round sees it.
 func (r *Reservations) reserve(
-	candidates []orrery.Candidate, names []string, holder placement.Holder, cost int,
+	candidates []placement.Candidate, names []string, holder placement.Holder, cost int,
 ) []reservation {
 	var reserved []reservation
 	for _, name := range names {
-		i := slices.IndexFunc(candidates, func(c orrery.Candidate) bool { return c.Member == name })
+		i := slices.IndexFunc(candidates, func(c placement.Candidate) bool { return c.Member == name })
 		m := r.members.Find(name)
 		charged := m.Charge(cost)
 		candidates[i].Running += charged
@@ -142,7 +142,7 @@ func (r *Reservations) releaseFor(a *attempts.Attempt, firstSlot int, reserved [
 }
 
 // ignoredIn returns a copy of the candidates whose load does not include reservations.
-func (r *Reservations) ignoredIn(candidates []orrery.Candidate) []orrery.Candidate {
+func (r *Reservations) ignoredIn(candidates []placement.Candidate) []placement.Candidate {
 	all := slices.Clone(candidates)
 	for i := range all {
 		all[i].Running = r.members.Find(all[i].Member).Load

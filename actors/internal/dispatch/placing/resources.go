@@ -4,12 +4,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -24,8 +24,8 @@ type Resources struct {
 	attempts     *attempts.Table
 	reservations *Reservations
 
-	grants map[orrery.ExecutionID][]*grant
-	rolls  map[orrery.ExecutionID]*orrery.Job // the fan-outs over members that keep the cluster's resources throughout
+	grants map[execution.ID][]*grant
+	rolls  map[execution.ID]*job.Job // the fan-outs over members that keep the cluster's resources throughout
 	tests  []testHold
 	leaked []map[string]int64 // used only by KnobHoldInBackoff
 }
@@ -92,7 +92,7 @@ func (r *Resources) grantTo(w *waiter, reserved []reservation) *grant {
 	return g
 }
 
-func (r *Resources) hasGrants(id orrery.ExecutionID) bool { return r.grants[id] != nil }
+func (r *Resources) hasGrants(id execution.ID) bool { return r.grants[id] != nil }
 
 // proposed records the outcome of the command that carries the grant.
 func (g *grant) proposed(fate actor.Fate, stamp int64) {
@@ -105,22 +105,23 @@ func (g *grant) proposed(fate actor.Fate, stamp int64) {
 // attemptAssigned moves the capacity that a grant has reserved for an attempt to the attempt itself.
 func (r *Resources) attemptAssigned(a *attempts.Attempt) {
 	for _, g := range r.grants[a.ID().Execution] {
-		r.attempts.SetCost(a, jobs.Cost(&g.def.Job))
+		r.attempts.SetCost(a, job.Cost(&g.def.Job))
 		r.reservations.releaseFor(a, g.slot, g.reserved)
 	}
 }
 
 // leakIfFailed plants the bug of KnobHoldInBackoff: the resources of an attempt that did not succeed stay in use.
 func (r *Resources) leakIfFailed(a *attempts.Attempt, end *orrerypb.Event) {
-	failed := end.GetOutcome() != uint32(orrery.OutcomeSucceeded)
+	failed := end.GetOutcome() != uint32(execution.OutcomeSucceeded)
 	if job := a.Job(); job != nil && len(job.Uses) > 0 && failed && r.lead.Env.Knob(actor.KnobHoldInBackoff) {
 		r.leaked = append(r.leaked, job.Uses)
 	}
 }
 
 // executionRead updates what an execution holds from its current record.
-func (r *Resources) executionRead(id orrery.ExecutionID, je store.JobExecution) {
-	if x := je.Execution; x.GetProgress().GetKeepsResources() && orrery.Outcome(x.GetOutcome()) == orrery.OutcomeNone {
+func (r *Resources) executionRead(id execution.ID, je store.JobExecution) {
+	if x := je.Execution; x.GetProgress().GetKeepsResources() &&
+		execution.Outcome(x.GetOutcome()) == execution.OutcomeNone {
 		r.rolls[id] = &je.Definition.Job
 	}
 	if !r.hasGrants(id) {
@@ -137,7 +138,8 @@ func (r *Resources) releaseIfDecided(g *grant, je store.JobExecution) bool {
 	if !g.answered || (je.Some != nil && je.Slot(g.slot) == nil) { // the read may have been for other slots
 		return false
 	}
-	if r.reservations.mayStillApply(g.doubtStamp) && orrery.State(je.Slot(g.slot).GetState()) != orrery.StateRunning {
+	if r.reservations.mayStillApply(g.doubtStamp) &&
+		execution.State(je.Slot(g.slot).GetState()) != execution.StateRunning {
 		return false
 	}
 	r.reservations.release(g.reserved)
@@ -154,7 +156,7 @@ func (r *Resources) RereadGranted() {
 }
 
 // endRoll frees the resources that an execution has kept between its members, if it is such a fan-out.
-func (r *Resources) endRoll(id orrery.ExecutionID) { delete(r.rolls, id) }
+func (r *Resources) endRoll(id execution.ID) { delete(r.rolls, id) }
 
 // PutTestHold records that a test run holds resources: it has taken or renewed them, or did so before this leadership.
 func (r *Resources) PutTestHold(h *orrerypb.TestHold) {

@@ -6,12 +6,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -41,7 +42,7 @@ type Rounds struct {
 // milliseconds, so these sweeps cost at most a few percent.
 const restPerPage = 100 * time.Millisecond
 
-func (r *Rounds) begin(candidates []orrery.Candidate) *round {
+func (r *Rounds) begin(candidates []placement.Candidate) *round {
 	return r.queue.Round(cluster{r}, queue.Moment{Now: r.lead.Now(), Boot: r.lead.Env.Boot(), Candidates: candidates})
 }
 
@@ -99,7 +100,7 @@ func (r *Rounds) ServePage(page []store.JobExecution) {
 }
 
 // hasRoom reports whether a sweep should read another page, and accounts for one that only seeks spare capacity.
-func (r *Rounds) hasRoom(candidates []orrery.Candidate) bool {
+func (r *Rounds) hasRoom(candidates []placement.Candidate) bool {
 	if members.HaveCapacity(candidates) {
 		return true
 	}
@@ -134,7 +135,7 @@ func (r *Rounds) placeRun(je store.JobExecution, in *round) queue.Outcome {
 }
 
 // placementOf returns the placement of a waiter, with what the waiter uses of each member.
-func (r *Rounds) placementOf(w *waiter) orrery.Placement {
+func (r *Rounds) placementOf(w *waiter) placement.Placement {
 	p := r.lead.PlacementWithSlots(w.Work.job())
 	p.Needs |= w.Work.needs
 	p.Host = w.Work.holder.Host
@@ -156,7 +157,7 @@ func (c cluster) Capacity(resource string) (int64, bool) {
 	return c.rounds.lead.Catalog.Capacity(resource)
 }
 func (c cluster) Holdings() iter.Seq[queue.Holding] { return c.rounds.resources.holdings }
-func (c cluster) Running(id orrery.ExecutionID) int { return len(c.rounds.attempts.OfExecution(id)) }
+func (c cluster) Running(id execution.ID) int       { return len(c.rounds.attempts.OfExecution(id)) }
 func (c cluster) Uses(w *waiter) map[string]int64   { return c.rounds.lead.Catalog.Uses(w.Work.job()) }
 func (c cluster) Knob(name string) bool             { return c.rounds.lead.Env.Knob(name) }
 
@@ -170,7 +171,9 @@ func (c cluster) Kept(what queue.Kept) {
 	}[what])
 }
 
-func (c cluster) Eligible(w *waiter, all []orrery.Candidate) (eligible []orrery.Candidate, p orrery.Placement) {
+func (c cluster) Eligible(
+	w *waiter, all []placement.Candidate,
+) (eligible []placement.Candidate, p placement.Placement) {
 	p = c.rounds.placementOf(w)
 	stays := w.Kind != queue.Run && c.rounds.affinity.staysOnMember(w)
 	if w.Kind == queue.Run || w.IsNewItem() {
@@ -184,7 +187,7 @@ func (c cluster) Eligible(w *waiter, all []orrery.Candidate) (eligible []orrery.
 	return eligible, p
 }
 
-func (c cluster) Choose(w *waiter, candidates []orrery.Candidate) []string {
+func (c cluster) Choose(w *waiter, candidates []placement.Candidate) []string {
 	r := c.rounds
 	if w.Kind == queue.Run {
 		p := r.placementOf(w)
@@ -209,9 +212,9 @@ func (c cluster) Choose(w *waiter, candidates []orrery.Candidate) []string {
 	return chosen
 }
 
-func (c cluster) Start(w *waiter, chosen []string, candidates []orrery.Candidate) {
+func (c cluster) Start(w *waiter, chosen []string, candidates []placement.Candidate) {
 	r := c.rounds
-	reserved := r.reservations.reserve(candidates, chosen, w.Work.holder, jobs.Cost(w.Work.job()))
+	reserved := r.reservations.reserve(candidates, chosen, w.Work.holder, job.Cost(w.Work.job()))
 	if w.Kind == queue.Run {
 		r.attendance.listAwayForJob(w.Work.job(), w.Work.home, reserved)
 	}
@@ -227,8 +230,8 @@ func (c cluster) Start(w *waiter, chosen []string, candidates []orrery.Candidate
 }
 
 // anySlow reports whether one of the chosen members is overloaded or behind a poor link.
-func anySlow(chosen []string, candidates []orrery.Candidate) bool {
-	return slices.ContainsFunc(candidates, func(c orrery.Candidate) bool {
+func anySlow(chosen []string, candidates []placement.Candidate) bool {
+	return slices.ContainsFunc(candidates, func(c placement.Candidate) bool {
 		return c.Lags && slices.Contains(chosen, c.Member)
 	})
 }

@@ -3,11 +3,11 @@ package placing
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -44,7 +44,7 @@ func (s *Slots) BackoffElapsed(m actor.BackoffElapsed) {
 }
 
 // AddDue adds a slot of a fan-out whose turn has come. n is the number of attempts that the slot has had.
-func (s *Slots) AddDue(id orrery.ExecutionID, slot, n int) {
+func (s *Slots) AddDue(id execution.ID, slot, n int) {
 	kind := queue.Item
 	if n > 0 {
 		kind = queue.Retry
@@ -59,27 +59,27 @@ func (s *Slots) addInherited(je store.JobExecution) {
 		return
 	}
 	for i, slot := range je.Slots() {
-		if slot.GetN() == 0 && orrery.State(slot.GetState()) == orrery.StateBackoff {
-			s.AddDue(orrery.ExecutionID(je.Execution.GetId()), i, 0)
+		if slot.GetN() == 0 && execution.State(slot.GetState()) == execution.StateBackoff {
+			s.AddDue(execution.ID(je.Execution.GetId()), i, 0)
 		}
 	}
 }
 
 // Reread asks for the waiting slots of an execution again, after an event that may have ended the wait of some.
-func (s *Slots) Reread(id orrery.ExecutionID) {
+func (s *Slots) Reread(id execution.ID) {
 	for _, w := range s.queue.Slots(id) {
 		s.reads.WantSlot(id, w.Slot)
 	}
 }
 
 // Held handles the event that a pause holds the slots of a fan-out, or no longer does.
-func (s *Slots) Held(id orrery.ExecutionID) {
+func (s *Slots) Held(id execution.ID) {
 	s.queue.Held(id)
 	s.Reread(id)
 }
 
 // removeAll takes the waiting slots of an execution out of the queue.
-func (s *Slots) removeAll(id orrery.ExecutionID) {
+func (s *Slots) removeAll(id execution.ID) {
 	if s.queue.Slots(id) != nil {
 		s.queue.RemoveSlots(id, 0)
 	}
@@ -87,7 +87,7 @@ func (s *Slots) removeAll(id orrery.ExecutionID) {
 
 // executionRead updates the waiting slots of an execution from its current record, and removes those that no longer
 // wait.
-func (s *Slots) executionRead(id orrery.ExecutionID, je store.JobExecution) {
+func (s *Slots) executionRead(id execution.ID, je store.JobExecution) {
 	s.addLate(id, je)
 	if s.queue.Slots(id) == nil {
 		return
@@ -101,7 +101,7 @@ func (s *Slots) executionRead(id orrery.ExecutionID, je store.JobExecution) {
 		if w == nil {
 			continue
 		}
-		if orrery.State(slot.GetState()) == orrery.StateBackoff && int(slot.GetN())+1 == w.Attempt {
+		if execution.State(slot.GetState()) == execution.StateBackoff && int(slot.GetN())+1 == w.Attempt {
 			describeSlot(w, shared, slot)
 		} else {
 			s.queue.RemoveSlot(w)
@@ -135,7 +135,7 @@ func (s *Slots) attemptAssigned(a *attempts.Attempt) {
 // proposed handles the outcome of an Assign command for one slot. If the slot has got its attempt, it leaves the queue.
 // Otherwise the next tick reads and places it again. Even a command that has not failed may have left this slot
 // unchanged, and assigned only others.
-func (s *Slots) proposed(id orrery.ExecutionID, slot *orrerypb.SlotAssignment, failed bool) {
+func (s *Slots) proposed(id execution.ID, slot *orrerypb.SlotAssignment, failed bool) {
 	switch w := s.queue.Slot(id, int(slot.GetSlot())); {
 	case w == nil, w.Attempt != int(slot.GetN()):
 	case failed, slot.GetPlace().GetMember() == "", w.Kind == queue.Item, !s.hasAttempt(w):
@@ -147,7 +147,7 @@ func (s *Slots) proposed(id orrery.ExecutionID, slot *orrerypb.SlotAssignment, f
 
 // hasAttempt reports whether the attempt that a slot has waited for is open.
 func (s *Slots) hasAttempt(w *waiter) bool {
-	id := orrery.AttemptID{Execution: w.Execution, Slot: w.Slot, N: w.Attempt}
+	id := execution.AttemptID{Execution: w.Execution, Slot: w.Slot, N: w.Attempt}
 	return slices.ContainsFunc(s.attempts.OfExecution(w.Execution), func(a *attempts.Attempt) bool {
 		return a.ID() == id
 	})

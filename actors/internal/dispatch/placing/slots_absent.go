@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -15,9 +16,9 @@ import (
 // leader reports such a slot after misfire_after, by an item of an Assign command that names the slot but no member.
 
 // presentMembers returns the current candidates by name.
-func (s *Slots) presentMembers() map[string]orrery.Candidate {
+func (s *Slots) presentMembers() map[string]placement.Candidate {
 	candidates := s.eligibility.Candidates()
-	byName := make(map[string]orrery.Candidate, len(candidates))
+	byName := make(map[string]placement.Candidate, len(candidates))
 	for _, c := range candidates {
 		byName[c.Member] = c
 	}
@@ -25,7 +26,7 @@ func (s *Slots) presentMembers() map[string]orrery.Candidate {
 }
 
 // trackAbsence records for each slot since when its previous member has been absent, or unsuitable for the job.
-func (s *Slots) trackAbsence(slots []*waiter, present map[string]orrery.Candidate) {
+func (s *Slots) trackAbsence(slots []*waiter, present map[string]placement.Candidate) {
 	for _, w := range slots {
 		if w.State == queue.Unread {
 			continue
@@ -80,7 +81,7 @@ func (s *Slots) needsStrandedReport(slots []*waiter) bool {
 	}
 	je, open := slots[0].Work.read, 0
 	for _, slot := range je.Execution.GetSlots() {
-		if orrery.State(slot.GetState()) != orrery.StateClosed {
+		if execution.State(slot.GetState()) != execution.StateClosed {
 			open++
 		}
 	}

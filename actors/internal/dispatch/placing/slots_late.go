@@ -3,8 +3,8 @@ package placing
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	"github.com/orrery-scheduler/orrery/store"
@@ -14,7 +14,7 @@ import (
 // member, and is placed like any other. If the leader reports the members as absent, the state removes the slots.
 
 // addLate adds the late slots of an execution that wait for their members, unless the queue has them.
-func (s *Slots) addLate(id orrery.ExecutionID, je store.JobExecution) {
+func (s *Slots) addLate(id execution.ID, je store.JobExecution) {
 	for i := items.FirstAwaited(je.Execution); i < len(je.Execution.GetSlots()); i++ {
 		if s.queue.Slot(id, i) == nil {
 			s.lead.Env.Emit(actor.ProbeLateSlot)

@@ -3,8 +3,8 @@ package placing
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -60,7 +60,7 @@ func (s *Slots) isAway(name string, w *waiter) bool {
 }
 
 // forgetReport lets passTurns report a slot again, after a command that may not have been applied.
-func (s *Slots) forgetReport(id orrery.ExecutionID, slot int) {
+func (s *Slots) forgetReport(id execution.ID, slot int) {
 	if w := s.queue.Slot(id, slot); w != nil {
 		w.Work.reportedAway = nil
 	}

@@ -3,11 +3,11 @@ package placing
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -32,7 +32,7 @@ type Tracker struct {
 
 // Created handles the event that an execution was created. It passes the id to the queue, which needs the newest id to
 // know where the queue ends.
-func (t *Tracker) Created(id orrery.ExecutionID) { t.queue.Arrived(id) }
+func (t *Tracker) Created(id execution.ID) { t.queue.Arrived(id) }
 
 // Ready handles the event that an execution has met all conditions for starting, such as wait_for and the overlap
 // policy. The execution now needs only members to run on, and the resources that its job uses, if any.
@@ -41,7 +41,7 @@ func (t *Tracker) Created(id orrery.ExecutionID) { t.queue.Arrived(id) }
 // execution's record, with which [Tracker.ExecutionRead] puts it into a line. Any other execution is added to the
 // backlog, to be placed on members.
 func (t *Tracker) Ready(e *orrerypb.Event) {
-	id := orrery.ExecutionID(e.GetExecution())
+	id := execution.ID(e.GetExecution())
 	t.unplaced.startTimeout(id)
 	t.slots.removeAll(id) // an execution whose attempts were all withdrawn is placed anew, as a whole
 	if e.GetLined() {
@@ -56,7 +56,7 @@ func (t *Tracker) Ready(e *orrerypb.Event) {
 
 // Remove drops the timeout, the waiting slots and the place in line of an execution that no longer waits for members,
 // because the execution has ended or must wait for something else first.
-func (t *Tracker) Remove(id orrery.ExecutionID) {
+func (t *Tracker) Remove(id execution.ID) {
 	t.unplaced.remove(id)
 	t.slots.removeAll(id)
 	t.queue.RemoveRun(id)
@@ -66,7 +66,7 @@ func (t *Tracker) Remove(id orrery.ExecutionID) {
 // FileSeen handles the event that one more member has seen the file that triggered an execution. If the execution still
 // waits, its placement is tried again, because the execution may now run on that member.
 func (t *Tracker) FileSeen(e *orrerypb.Event) {
-	id := orrery.ExecutionID(e.GetExecution())
+	id := execution.ID(e.GetExecution())
 	if t.queue.Run(id) != nil || t.queue.Slots(id) != nil {
 		t.queue.RemoveRun(id) // the read puts the run into the line for its new set of members
 		t.reads.Want(id)
@@ -93,7 +93,7 @@ func (t *Tracker) AttemptAssigned(a *attempts.Attempt, e *orrerypb.Event) {
 	// The event may come from a Fire or an Assign whose outcome was reported as unknown.
 	t.reservations.endDoubt(doubtKey{stamp: e.GetAtNs()})
 	t.reservations.endDoubt(doubtKey{e.GetAtNs(), a.ID().Execution, a.ID().Slot})
-	t.unplaced.remove(orrery.ExecutionID(e.GetExecution()))
+	t.unplaced.remove(execution.ID(e.GetExecution()))
 }
 
 // AttemptEnded handles the event that an attempt has finished, was lost or was withdrawn. a is nil if the leader did
@@ -104,7 +104,7 @@ func (t *Tracker) AttemptEnded(a *attempts.Attempt, e *orrerypb.Event) {
 		t.queue.Ended(a.ID().Execution, a.List(), t.lead.Now())
 	}
 	id, _ := wire.ToAttempt(e.GetAttempt())
-	execution := orrery.ExecutionID(e.GetExecution())
+	execution := execution.ID(e.GetExecution())
 	switch withdrawn := e.GetKind() == store.EventAttemptWithdrawn; {
 	case withdrawn && id.N > 1:
 		// The back-off of this retry has already elapsed, and the Scheduler would take a while to report that again.
@@ -121,19 +121,19 @@ func (t *Tracker) TimeStepped(by time.Duration) { t.queue.Step(by) }
 // Inherit adds the waiting work of an execution that this leader has read from the state while taking over.
 func (t *Tracker) Inherit(je store.JobExecution) {
 	t.slots.addInherited(je)
-	t.updateLine(orrery.ExecutionID(je.Execution.GetId()), je)
+	t.updateLine(execution.ID(je.Execution.GetId()), je)
 }
 
 // ExecutionRead updates the waiting work of an execution from its current record. je is zero if the execution no longer
 // exists.
-func (t *Tracker) ExecutionRead(id orrery.ExecutionID, je store.JobExecution) {
+func (t *Tracker) ExecutionRead(id execution.ID, je store.JobExecution) {
 	t.slots.executionRead(id, je)
 	t.updateLine(id, je)
 	t.unplaced.executionRead(id, je)
 }
 
 // updateLine updates the resources that an execution holds, and whether it stands in a line for resources.
-func (t *Tracker) updateLine(id orrery.ExecutionID, je store.JobExecution) {
+func (t *Tracker) updateLine(id execution.ID, je store.JobExecution) {
 	t.resources.executionRead(id, je)
 	if t.resources.hasGrants(id) {
 		return // the record may predate a pending assignment, and must not put the run into a line again
@@ -161,7 +161,7 @@ func (t *Tracker) AssignProposed(p AssignProposal, outcome actor.Proposed) {
 		t.lead.Env.Emit(actor.ProbeAssignAgain)
 	}
 	for _, a := range p.batch {
-		id := orrery.ExecutionID(a.item.GetExecution())
+		id := execution.ID(a.item.GetExecution())
 		if a.reserved != nil {
 			t.reservations.proposed(outcome.Fate, doubtKey{p.stamp, id, int(a.item.Slots[0].Slot)}, a.reserved)
 		}

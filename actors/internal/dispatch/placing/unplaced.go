@@ -3,11 +3,11 @@ package placing
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/clocks"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -26,18 +26,18 @@ type Unplaced struct {
 	resources *Resources
 	assigns   *Assigns
 
-	checkAt map[orrery.ExecutionID]actor.Uptime // when the timeout of each waiting execution ends
+	checkAt map[execution.ID]actor.Uptime // when the timeout of each waiting execution ends
 
 	// expired has the executions that were requested from the Store because their timeout had ended. Executions are
 	// read for other reasons too, and must not be reported then.
-	expired map[orrery.ExecutionID]bool
+	expired map[execution.ID]bool
 
-	calls map[orrery.ExecutionID]bool // the executions of the backlog that are known to be calls instead of processes
-	ref   uint64                      // the reference of the pending query of ReadInherited; 0 if there is none
+	calls map[execution.ID]bool // the executions of the backlog that are known to be calls instead of processes
+	ref   uint64                // the reference of the pending query of ReadInherited; 0 if there is none
 }
 
 // startTimeout starts or restarts the timeout of a waiting execution.
-func (u *Unplaced) startTimeout(id orrery.ExecutionID) {
+func (u *Unplaced) startTimeout(id execution.ID) {
 	u.queue.Arrived(id)
 	u.checkAt[id] = u.lead.Uptime().Add(u.timeout())
 	delete(u.expired, id)
@@ -50,15 +50,15 @@ func (u *Unplaced) timeout() time.Duration {
 	return u.lead.Config.MisfireAfter
 }
 
-func (u *Unplaced) has(id orrery.ExecutionID) bool {
+func (u *Unplaced) has(id execution.ID) bool {
 	_, has := u.checkAt[id]
 	return has
 }
 
-func (u *Unplaced) noteCall(id orrery.ExecutionID) { u.calls[id] = true }
-func (u *Unplaced) waitingCalls() int              { return len(u.calls) }
+func (u *Unplaced) noteCall(id execution.ID) { u.calls[id] = true }
+func (u *Unplaced) waitingCalls() int        { return len(u.calls) }
 
-func (u *Unplaced) remove(id orrery.ExecutionID) {
+func (u *Unplaced) remove(id execution.ID) {
 	delete(u.checkAt, id)
 	delete(u.expired, id)
 	delete(u.calls, id)
@@ -74,7 +74,7 @@ func (u *Unplaced) Awaits(ref uint64) bool { return ref == u.ref }
 func (u *Unplaced) InheritedRead(page []store.JobExecution) {
 	u.ref = 0
 	for _, je := range page {
-		id := orrery.ExecutionID(je.Execution.GetId())
+		id := execution.ID(je.Execution.GetId())
 		u.startTimeout(id)
 		u.checkAt[id] = u.checkAt[id].Add(-u.waitedBefore(je.Execution))
 	}
@@ -119,7 +119,7 @@ func (u *Unplaced) Tick() {
 // markOverdue reports whether an execution whose timeout has ended has been waiting for a member. The answer is no if
 // the execution has recently lacked a resource of the cluster instead, and its timeout then counts from that moment.
 // A run in a line remembers the answer for takeOverdue.
-func (u *Unplaced) markOverdue(id orrery.ExecutionID) bool {
+func (u *Unplaced) markOverdue(id execution.ID) bool {
 	w := u.queue.Run(id)
 	if w == nil {
 		return true
@@ -134,7 +134,7 @@ func (u *Unplaced) markOverdue(id orrery.ExecutionID) bool {
 
 // takeOverdue clears the mark of markOverdue, and reports whether the execution is still to be reported. It is not if
 // it has been granted resources and members in the meantime.
-func (u *Unplaced) takeOverdue(id orrery.ExecutionID) bool {
+func (u *Unplaced) takeOverdue(id execution.ID) bool {
 	overdue := true
 	if w := u.queue.Run(id); w != nil {
 		overdue = w.Work.overdue
@@ -144,7 +144,7 @@ func (u *Unplaced) takeOverdue(id orrery.ExecutionID) bool {
 }
 
 // executionRead reports an execution to the state if its timeout has ended and it still has no member.
-func (u *Unplaced) executionRead(id orrery.ExecutionID, je store.JobExecution) {
+func (u *Unplaced) executionRead(id execution.ID, je store.JobExecution) {
 	if !u.has(id) || !u.expired[id] || u.queue.Backlog.Proposed(id) {
 		return
 	}
@@ -156,7 +156,7 @@ func (u *Unplaced) executionRead(id orrery.ExecutionID, je store.JobExecution) {
 		u.remove(id)
 		return
 	}
-	if x.GetReason() == string(orrery.ReasonUnplaced) { // it was reported before, and the state has let it wait
+	if x.GetReason() == string(execution.ReasonUnplaced) { // it was reported before, and the state has let it wait
 		left, limited := u.catchUpTimeLeft(je)
 		switch {
 		case !limited:
@@ -178,7 +178,7 @@ func (u *Unplaced) executionRead(id orrery.ExecutionID, je store.JobExecution) {
 // catchUpTimeLeft returns how much longer an execution that catches up on a missed due time may wait for a member. For
 // other executions, limited is false.
 func (u *Unplaced) catchUpTimeLeft(je store.JobExecution) (left time.Duration, limited bool) {
-	if orrery.CauseKind(je.Execution.GetCause()) != orrery.CauseCatchUp {
+	if execution.CauseKind(je.Execution.GetCause()) != execution.CauseCatchUp {
 		return 0, false
 	}
 	p := je.Definition.Job.UnplacedPolicy(u.lead.Config)

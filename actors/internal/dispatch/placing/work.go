@@ -4,9 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -23,9 +24,9 @@ type (
 // work is what this package has read from the state about a run or a slot that waits in the queue.
 type work struct {
 	def     *store.Definition
-	version uint64           // the version of the job that the execution runs
-	needs   orrery.Features  // see [store.JobExecution]
-	holder  placement.Holder // whom the attempts are charged to
+	version uint64             // the version of the job that the execution runs
+	needs   placement.Features // see [store.JobExecution]
+	holder  placement.Holder   // whom the attempts are charged to
 	home    fileHome
 
 	overdue bool // the run's wait for a member has timed out, and its execution is being read to report that
@@ -38,14 +39,14 @@ type work struct {
 	reportedAway []string // the absent members with which the slot was last reported; see slots_turns.go
 }
 
-func (k *work) job() *orrery.Job { return &k.def.Job }
+func (k *work) job() *job.Job { return &k.def.Job }
 
 // fansOut reports whether a slot belongs to a fan-out.
 func (k *work) fansOut() bool { return k.read.Execution.GetProgress() != nil }
 
 // shape returns a text that is equal for runs that ask for the same members and the same amounts of resources. Such
 // runs share a line: if the first cannot start, the others need not be tried.
-func (k *work) shape(config orrery.ClusterConfig) string {
+func (k *work) shape(config job.ClusterConfig) string {
 	job := k.job()
 	shape := fmt.Sprintf("%v %q %q %v %d %d %t %t",
 		job.Uses, job.Tags, job.Executor, k.home, job.Targets, job.Compat, job.TakesParams(), job.Each.IsZero())
@@ -63,7 +64,7 @@ func (k *work) shape(config orrery.ClusterConfig) string {
 // A fan-out over members that keeps its resources between members is served first, whatever its priority. Otherwise a
 // round could set a member aside for a run that needs those resources, and each would wait for the other.
 func turnOf(x *orrerypb.ExecutionRecord) queue.Turn {
-	turn := queue.Turn{Rank: x.GetRank(), Execution: orrery.ExecutionID(x.GetId())}
+	turn := queue.Turn{Rank: x.GetRank(), Execution: execution.ID(x.GetId())}
 	if x.GetProgress().GetKeepsResources() {
 		turn.Rank = 0
 	}
@@ -117,16 +118,16 @@ func homeOf(x *orrerypb.ExecutionRecord) fileHome {
 }
 
 // excludes reports whether the run must not go to a candidate, because the candidate has not seen the file.
-func (h fileHome) excludes(c orrery.Candidate) bool {
+func (h fileHome) excludes(c placement.Candidate) bool {
 	return h.strict && !slices.Contains(h.members, c.Member)
 }
 
 // narrow reduces the candidates to the first member that has seen the file and suits p, and prefers a healthy one.
 // If there is no such member, it returns nil for a strict home, and all candidates otherwise.
-func (h fileHome) narrow(candidates []orrery.Candidate, p orrery.Placement) []orrery.Candidate {
-	var firstSick []orrery.Candidate
+func (h fileHome) narrow(candidates []placement.Candidate, p placement.Placement) []placement.Candidate {
+	var firstSick []placement.Candidate
 	for _, member := range h.members {
-		i := slices.IndexFunc(candidates, func(c orrery.Candidate) bool { return c.Member == member && p.Suits(c) })
+		i := slices.IndexFunc(candidates, func(c placement.Candidate) bool { return c.Member == member && p.Suits(c) })
 		switch {
 		case i < 0:
 		case !placement.IsSickFor(&p, &candidates[i]):

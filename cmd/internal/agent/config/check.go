@@ -20,11 +20,13 @@ import (
 
 	"github.com/hashicorp/go-sockaddr/template"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/telemetry"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // Check validates the configuration. The error is nil or [Problems].
@@ -164,7 +166,7 @@ func atLeast[T cmp.Ordered](p *checks, key string, value, least T) {
 }
 
 func (c Config) checkMember(p *checks) {
-	if err := orrery.CheckMemberName(c.NodeName); c.NodeName != "" && err != nil {
+	if err := check.MemberName(c.NodeName); c.NodeName != "" && err != nil {
 		p.add("node-name", strconv.Quote(c.NodeName), "%v", err)
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Tags)) {
@@ -315,14 +317,14 @@ func (c Config) Amounts() (map[string]int64, error) {
 	}
 	amounts := map[string]int64{}
 	for _, name := range slices.Sorted(maps.Keys(c.Resources)) {
-		n, err := orrery.ParseAmount(c.Resources[name])
+		n, err := placement.ParseAmount(c.Resources[name])
 		switch {
-		case name == orrery.ResourceSlots:
+		case name == placement.ResourceSlots:
 			return nil, fmt.Errorf("%s cannot be set here: use the separate key slots", name)
 		case err != nil:
 			return nil, fmt.Errorf("%s %w", name, err)
-		case (orrery.Resource{Name: name}).Validate() != nil &&
-			name != orrery.ResourceCPU && name != orrery.ResourceMemory:
+		case (placement.Resource{Name: name}).Validate() != nil &&
+			name != placement.ResourceCPU && name != placement.ResourceMemory:
 			return nil, fmt.Errorf("%q: expected a name of letters, digits, '_', '-' and '.'", name)
 		}
 		amounts[name] = n
@@ -346,7 +348,7 @@ func (c Config) checkWork(p *checks) {
 		atLeast(p, "recording", c.Recording, 1<<20)
 	}
 	if c.Timezone != "" {
-		if _, err := orrery.LoadZone(c.Timezone); err != nil {
+		if _, err := schedule.LoadZone(c.Timezone); err != nil {
 			p.add("timezone", "", "%v", err)
 		}
 	}
@@ -373,7 +375,7 @@ func (c Config) checkNotifications(p *checks) {
 		p.add("cronitor-endpoint", "", "expected a URL that begins with http:// or https://")
 		c.CronitorEndpoint = ""
 	}
-	if _, err := orrery.ParseNews(c.NotifyWhen); err != nil {
+	if _, err := job.ParseNews(c.NotifyWhen); err != nil {
 		p.add("notify-when", "", "%v", err)
 	}
 	if _, err := notify.ParseServices(c.services()); err != nil {
@@ -424,7 +426,7 @@ func checkWebhook(p *checks, prefix, endpoint string, headers []string, payload 
 	if !isURL(endpoint) {
 		// The value may contain a secret.
 		p.add(prefix+"-endpoint", "", "expected a URL that begins with http:// or https://")
-	} else if err := (orrery.Webhook{URL: endpoint}).Validate(""); endpoint != "" && err != nil {
+	} else if err := (job.Webhook{URL: endpoint}).Validate(""); endpoint != "" && err != nil {
 		text := err.Error()
 		if parts := check.PartsOf(err); parts.Field == ".url" && parts.Separator == ": " {
 			text = parts.Complaint // the key names the field

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // Config is the configuration of an agent. The tags contain the names of the keys in the file and of the
@@ -214,10 +214,10 @@ func (c Config) Hooks() (notify.Hooks, error) {
 	before, errBefore := notify.ParseHeaders(c.PreWebhookHeaders)
 	after, errAfter := notify.ParseHeaders(c.WebhookHeaders)
 	services, errServices := notify.ParseServices(c.services())
-	when, errWhen := orrery.ParseNews(c.NotifyWhen)
+	when, errWhen := job.ParseNews(c.NotifyWhen)
 	return notify.Hooks{
-		Before:      orrery.Webhook{URL: c.PreWebhookEndpoint, Headers: before, Payload: c.PreWebhookPayload},
-		After:       orrery.Webhook{URL: c.WebhookEndpoint, Headers: after, Payload: c.WebhookPayload},
+		Before:      job.Webhook{URL: c.PreWebhookEndpoint, Headers: before, Payload: c.PreWebhookPayload},
+		After:       job.Webhook{URL: c.WebhookEndpoint, Headers: after, Payload: c.WebhookPayload},
 		OnlyFailure: c.WebhookOnlyFailure,
 		Mail: notify.Mail{
 			Host:          c.MailHost,

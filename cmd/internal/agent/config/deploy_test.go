@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/lab/released"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/documented"
 )
 
 // All variables in the deployment files are keys: a misspelt one would silently do nothing.
@@ -58,10 +58,28 @@ func TestRemovalEndsJobsWithOldSystemd(t *testing.T) {
 	}
 }
 
-func TestReleasedKeysAreKnown_golden(t *testing.T) {
-	for _, name := range released.Lines(t, "keys.txt") {
-		if _, known := lookup(name); !known {
-			t.Errorf("gone: %s", name)
+// An example is a configuration file if it has a key of one, and none that begins a definition.
+func TestDocumentedKeysAreKnown(t *testing.T) {
+	topKey := regexp.MustCompile(`(?m)^([\w-]+):`)
+	isKnown := func(name string) bool {
+		_, known := lookup(name)
+		return known
+	}
+	files := 0
+	for page, example := range documented.Matches(t, "(?s)```yaml\n(.*?)```", 50) {
+		var names []string
+		for _, match := range topKey.FindAllStringSubmatch(example[1], -1) {
+			names = append(names, match[1])
 		}
+		if !slices.ContainsFunc(names, isKnown) || slices.Contains([]string{"name", "scope", "pause"}, names[0]) {
+			continue
+		}
+		files++
+		if unknown := slices.DeleteFunc(names, isKnown); len(unknown) > 0 {
+			t.Errorf("%s: the configuration has no keys %q", page, unknown)
+		}
+	}
+	if files < 5 {
+		t.Errorf("only %d examples are configuration files: this test no longer sees them", files)
 	}
 }

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/discover"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // folders are searched for a configuration file in this order.
@@ -214,7 +214,7 @@ func (k key) parse(texts []string) (any, error) {
 	case kindBytes:
 		return parseBytes(text)
 	case kindDuration:
-		return orrery.ParseDuration(text)
+		return schedule.ParseDuration(text)
 	}
 	return text, nil
 }

@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // kind is the format of a key's value.
@@ -620,7 +620,7 @@ func nearest(name string) string {
 	for _, k := range keys {
 		known = append(known, k.names()...)
 	}
-	return orrery.Nearest(name, known)
+	return check.Nearest(name, known)
 }
 
 // Flags defines a flag for every key and --config for the file. [Load] reads them.

@@ -14,8 +14,8 @@ import (
 	dto "github.com/prometheus/client_model/go"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -63,9 +63,9 @@ func newMetrics() *Metrics {
 		}),
 	}
 	m.attempts.WithLabelValues("succeeded", "")
-	for _, reason := range []orrery.Reason{
-		orrery.ReasonExit, orrery.ReasonTimeout, orrery.ReasonStartFailed,
-		orrery.ReasonShutdown, orrery.ReasonCutOff, orrery.ReasonRestarted,
+	for _, reason := range []execution.Reason{
+		execution.ReasonExit, execution.ReasonTimeout, execution.ReasonStartFailed,
+		execution.ReasonShutdown, execution.ReasonCutOff, execution.ReasonRestarted,
 	} {
 		m.attempts.WithLabelValues("failed", string(reason))
 	}
@@ -91,18 +91,20 @@ func newStateMetrics() *stateMetrics {
 		}),
 		fires: counter("orrery_state_fires_total", "Executions created, by cause.", "cause",
 			labelValues(
-				orrery.CauseScheduled, orrery.CauseCatchUp, orrery.CauseManual, orrery.CauseChain, orrery.CauseBackfill,
-				orrery.CauseBoot, orrery.CauseBooking, orrery.CauseRepair, orrery.CausePing,
+				execution.CauseScheduled, execution.CauseCatchUp, execution.CauseManual, execution.CauseChain,
+				execution.CauseBackfill, execution.CauseBoot, execution.CauseBooking, execution.CauseRepair, execution.CausePing,
 			)...),
 		skips: counter("orrery_state_skips_total", "Executions skipped, by reason.", "reason",
-			orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced,
-			orrery.ReasonMisfire, orrery.ReasonPaused,
-			orrery.ReasonDisabled, orrery.ReasonEarly, orrery.ReasonDeleted, orrery.ReasonUnplaced,
-			orrery.ReasonStartDeadline, orrery.ReasonUnmet, orrery.ReasonNoPing, orrery.ReasonPiledUp),
+			execution.ReasonOverlap, execution.ReasonQueueFull, execution.ReasonReplaced,
+			execution.ReasonMisfire, execution.ReasonPaused,
+			execution.ReasonDisabled, execution.ReasonEarly, execution.ReasonDeleted, execution.ReasonUnplaced,
+			execution.ReasonStartDeadline, execution.ReasonUnmet, execution.ReasonNoPing, execution.ReasonPiledUp),
 		closed: counter("orrery_state_executions_total", "Executions that ended, by outcome.", "outcome",
-			labelValues(orrery.OutcomeSucceeded, orrery.OutcomeFailed, orrery.OutcomeLost, orrery.OutcomeCancelled)...),
+			labelValues(
+				execution.OutcomeSucceeded, execution.OutcomeFailed, execution.OutcomeLost, execution.OutcomeCancelled,
+			)...),
 		lost: counter("orrery_state_attempts_lost_total", "Attempts declared lost, by reason.", "reason",
-			orrery.ReasonSilent, orrery.ReasonRestarted, orrery.ReasonRefused),
+			execution.ReasonSilent, execution.ReasonRestarted, execution.ReasonRefused),
 		unreadable: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "orrery_schedules_unreadable_total",
 			Help: "Number of times that a job was suspended because its schedule could not be parsed.",
@@ -188,11 +190,11 @@ func (m *Metrics) attempt(e actors.AttemptEnded) {
 func (s *stateMetrics) event(e *orrerypb.Event) {
 	switch e.GetKind() {
 	case store.EventExecutionCreated:
-		s.fires.WithLabelValues(orrery.CauseKind(e.GetCause()).String()).Inc()
+		s.fires.WithLabelValues(execution.CauseKind(e.GetCause()).String()).Inc()
 	case store.EventSkipped:
 		s.skips.WithLabelValues(e.GetReason()).Inc()
 	case store.EventExecutionClosed:
-		s.closed.WithLabelValues(orrery.Outcome(e.GetOutcome()).String()).Inc()
+		s.closed.WithLabelValues(execution.Outcome(e.GetOutcome()).String()).Inc()
 	case store.EventAttemptLost:
 		s.lost.WithLabelValues(e.GetReason()).Inc()
 	}
@@ -223,8 +225,8 @@ var eachJob = []series{
 		func(s *orrerypb.JobState) (float64, bool) { return float64(s.CpuUs) / 1e6, s.CpuUs > 0 }},
 	{"orrery_job_failing", "1 if the latest ended execution of a job failed or was lost and the job is enabled.", false,
 		func(s *orrerypb.JobState) (float64, bool) {
-			outcome := orrery.Outcome(s.LastOutcome)
-			return Flag(!s.Disabled && (outcome == orrery.OutcomeFailed || outcome == orrery.OutcomeLost)), true
+			outcome := execution.Outcome(s.LastOutcome)
+			return Flag(!s.Disabled && (outcome == execution.OutcomeFailed || outcome == execution.OutcomeLost)), true
 		}},
 	{
 		"orrery_job_last_due_timestamp_seconds",

@@ -13,8 +13,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/instrument"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/message"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -82,7 +84,7 @@ func (o *Observer) Unwatched() []string { return *cmp.Or(o.unwatched.Load(), new
 // clockCompared logs when the machine's clock becomes wrong, and when it is correct again.
 func (o *Observer) clockCompared(ahead time.Duration) {
 	was := time.Duration(o.clock.Swap(int64(ahead)))
-	switch tolerated := (orrery.ClusterConfig{}).WithDefaults().MaxClockSkew; {
+	switch tolerated := (job.ClusterConfig{}).WithDefaults().MaxClockSkew; {
 	case ahead.Abs() > tolerated:
 		o.log.Warn("this machine's clock is wrong; jobs follow the cluster's time",
 			"ahead", ahead.Round(time.Millisecond))
@@ -127,7 +129,9 @@ func (o *Observer) Emit(actor string, event any) {
 			o.log.Info("state restored from a snapshot", "index", e.Index)
 			o.Stream.reset()
 		}
-	case actors.Probe, orrery.Probe, actors.Compared, actors.Rebuilt: // the agent itself reports Compared and Rebuilt
+	case actors.Probe,
+		instrument.Probe, actors.Compared,
+		actors.Rebuilt: // the agent itself reports Compared and Rebuilt
 	case actors.ClockCompared:
 		o.clockCompared(e.Ahead)
 	case actors.MemberReported:
@@ -180,7 +184,7 @@ func (o *Observer) debugs() bool { return o.log.Enabled(context.Background(), sl
 // logEvent logs an event of the state if it matters to operators.
 func (o *Observer) logEvent(e *orrerypb.Event) {
 	job := slog.String("job", e.GetJob())
-	execution := slog.Uint64("execution", e.GetExecution())
+	executionAttr := slog.Uint64("execution", e.GetExecution())
 	switch e.GetKind() {
 	case store.EventJobPut, store.EventJobDeleted, store.EventJobEnabled,
 		store.EventJobDisabled, store.EventHistoryCleared:
@@ -198,27 +202,27 @@ func (o *Observer) logEvent(e *orrerypb.Event) {
 	case store.EventRanEarly:
 		o.log.Warn(logMessages[e.GetKind()], job, "from", wire.Time(e.GetDueNs()), "to", wire.Time(e.GetSkippedToNs()))
 	case store.EventAttemptOrphaned:
-		o.log.Warn(logMessages[e.GetKind()], job, execution, "member", e.GetMember())
+		o.log.Warn(logMessages[e.GetKind()], job, executionAttr, "member", e.GetMember())
 	case store.EventAttemptResumed:
-		o.log.Info("attempt no longer lost: its member is back", job, execution, "member", e.GetMember())
+		o.log.Info("attempt no longer lost: its member is back", job, executionAttr, "member", e.GetMember())
 	case store.EventDueMoved, store.EventDueAgain:
 		o.log.Info(logMessages[e.GetKind()], job, "from", wire.Time(e.GetDueNs()), "to", wire.Time(e.GetNextNs()))
 	case store.EventSkipped:
-		o.log.Info(logMessages[e.GetKind()], job, execution, "reason", e.GetReason())
+		o.log.Info(logMessages[e.GetKind()], job, executionAttr, "reason", e.GetReason())
 	case store.EventAttemptLost:
-		o.log.Warn(logMessages[e.GetKind()], job, execution, "member", e.GetMember(), "reason", e.GetReason())
+		o.log.Warn(logMessages[e.GetKind()], job, executionAttr, "member", e.GetMember(), "reason", e.GetReason())
 	case store.EventExecutionClosed:
-		outcome := orrery.Outcome(e.GetOutcome())
+		outcome := execution.Outcome(e.GetOutcome())
 		level := slog.LevelDebug
-		if outcome == orrery.OutcomeFailed || outcome == orrery.OutcomeLost {
+		if outcome == execution.OutcomeFailed || outcome == execution.OutcomeLost {
 			level = slog.LevelWarn
 		}
 		o.log.LogAttrs(
-			context.Background(), level, logMessages[e.GetKind()], job, execution,
+			context.Background(), level, logMessages[e.GetKind()], job, executionAttr,
 			slog.String("outcome", outcome.String()), slog.String("reason", e.GetReason()),
 		)
 	default:
-		o.log.LogAttrs(context.Background(), slog.LevelDebug, e.GetKind(), job, execution)
+		o.log.LogAttrs(context.Background(), slog.LevelDebug, e.GetKind(), job, executionAttr)
 	}
 }
 

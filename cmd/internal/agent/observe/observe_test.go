@@ -13,10 +13,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -59,44 +59,44 @@ func TestMetricsPage_golden(t *testing.T) {
 			ErrorCount:    2,
 			LastSuccessNs: at(1000),
 			LastErrorNs:   at(2000),
-			LastOutcome:   uint32(orrery.OutcomeLost),
+			LastOutcome:   uint32(execution.OutcomeLost),
 			Open:          3,
 			Waiting:       2,
 			LastDecidedNs: at(1999),
 			NextNs:        at(3000),
 		},
-		&orrerypb.JobState{Name: "failed", LastOutcome: uint32(orrery.OutcomeFailed)},
-		&orrerypb.JobState{Name: "fine", LastOutcome: uint32(orrery.OutcomeSucceeded)},
-		&orrerypb.JobState{Name: "off", Disabled: true, LastOutcome: uint32(orrery.OutcomeFailed)},
+		&orrerypb.JobState{Name: "failed", LastOutcome: uint32(execution.OutcomeFailed)},
+		&orrerypb.JobState{Name: "fine", LastOutcome: uint32(execution.OutcomeSucceeded)},
+		&orrerypb.JobState{Name: "off", Disabled: true, LastOutcome: uint32(execution.OutcomeFailed)},
 		&orrerypb.JobState{Name: "one"}, &orrerypb.JobState{Name: "too many"})
 	o.Emit(actors.StoreName, &orrerypb.Event{
 		Index: past + 1,
 		Kind:  store.EventExecutionCreated,
-		Cause: uint32(orrery.CauseManual),
+		Cause: uint32(execution.CauseManual),
 	})
 	o.Emit(actors.StoreName, &orrerypb.Event{
 		Index:  past + 1,
 		Kind:   store.EventSkipped,
-		Reason: string(orrery.ReasonOverlap),
+		Reason: string(execution.ReasonOverlap),
 	})
 	o.Emit(actors.StoreName, &orrerypb.Event{
 		Index:   past + 1,
 		Kind:    store.EventExecutionClosed,
-		Outcome: uint32(orrery.OutcomeFailed),
+		Outcome: uint32(execution.OutcomeFailed),
 	})
 	o.Emit(actors.StoreName, &orrerypb.Event{
 		Index:  past + 1,
 		Kind:   store.EventAttemptLost,
-		Reason: string(orrery.ReasonSilent),
+		Reason: string(execution.ReasonSilent),
 	})
 	o.Emit(actors.StoreName, actors.StateHash{Index: 42})
 	start := time.Unix(1000, 0)
 	for _, took := range []time.Duration{time.Second, 0, -time.Second} { // the last when the clock was set back
 		o.Emit(actors.ExecutorName, actors.AttemptEnded{
-			Result: orrery.Result{Reason: orrery.ReasonExit, Started: start, Finished: start.Add(took)},
+			Result: execution.Result{Reason: execution.ReasonExit, Started: start, Finished: start.Add(took)},
 		})
 	}
-	o.Emit(actors.ExecutorName, actors.AttemptEnded{Result: orrery.Result{Succeeded: true}}) // it never began
+	o.Emit(actors.ExecutorName, actors.AttemptEnded{Result: execution.Result{Succeeded: true}}) // it never began
 	o.Emit(actors.SchedulerName, actors.ScheduleUnreadable{})
 	o.Emit(actors.NotifierName, actors.NotificationDropped{})
 	o.Metrics.Started(start, start.Add(3*time.Millisecond))
@@ -163,15 +163,15 @@ func TestLogLines(t *testing.T) {
 			NextNs:    2,
 		}
 	}
-	ended := func(outcome orrery.Outcome) *orrerypb.Event {
+	ended := func(outcome execution.Outcome) *orrerypb.Event {
 		e := at(store.EventExecutionClosed)
 		e.Outcome = uint32(outcome)
 		return e
 	}
 	for want, event := range map[string]any{
-		`WARN msg="execution ended" job=a execution=7 outcome=failed reason=exit`: ended(orrery.OutcomeFailed),
-		`WARN msg="execution ended" job=a execution=7 outcome=lost`:               ended(orrery.OutcomeLost),
-		`DEBUG msg="execution ended" job=a execution=7 outcome=succeeded`:         ended(orrery.OutcomeSucceeded),
+		`WARN msg="execution ended" job=a execution=7 outcome=failed reason=exit`: ended(execution.OutcomeFailed),
+		`WARN msg="execution ended" job=a execution=7 outcome=lost`:               ended(execution.OutcomeLost),
+		`DEBUG msg="execution ended" job=a execution=7 outcome=succeeded`:         ended(execution.OutcomeSucceeded),
 		`INFO msg="state restored from a snapshot" index=9`: actors.StateHash{
 			Index:    9,
 			Restored: true,
@@ -192,7 +192,7 @@ func TestLogLines(t *testing.T) {
 		`WARN msg="handing over leadership" why=slow`: actors.HandingOver{Why: "slow"},
 		`DEBUG msg="attempt started" job=a attempt=7.0.1`: actors.AttemptBegun{
 			Job:     "a",
-			Attempt: orrery.AttemptID{Execution: 7, N: 1},
+			Attempt: execution.AttemptID{Execution: 7, N: 1},
 		},
 		`INFO msg="job written" job=a version=3`:                     at(store.EventJobPut),
 		`INFO msg="scheduling paused" version=3`:                     at(store.EventPaused),
@@ -265,7 +265,7 @@ func TestReplayedEventsAreNotReported(t *testing.T) {
 				o.Emit(actors.StoreName, &orrerypb.Event{
 					Index:   index,
 					Kind:    kind,
-					Outcome: uint32(orrery.OutcomeFailed),
+					Outcome: uint32(execution.OutcomeFailed),
 				})
 			}
 			if got := ours(scrape(t, o)); got != ours(before) {

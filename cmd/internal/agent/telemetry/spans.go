@@ -12,8 +12,8 @@ import (
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/codec"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -66,7 +66,7 @@ func (b *spanBuilder) execution(n idSource, x *orrerypb.ExecutionRecord) {
 		id: n.execution(x.Id), name: x.JobName, from: x.CreatedNs, to: x.ClosedNs, outcome: x.Outcome, reason: x.Reason,
 		attributes: []attribute.KeyValue{
 			attribute.String("orrery.job", x.JobName), attribute.Int64("orrery.execution", int64(x.Id)),
-			attribute.String("orrery.cause", orrery.CauseKind(x.Cause).String()),
+			attribute.String("orrery.cause", execution.CauseKind(x.Cause).String()),
 		},
 	}
 	if x.DueNs != 0 {
@@ -132,12 +132,12 @@ func (b *spanBuilder) add(id trace.TraceID, parent trace.SpanID, s span) {
 		trace.WithLinks(s.links...),
 	)
 	if s.outcome != 0 {
-		outcome := orrery.Outcome(s.outcome)
+		outcome := execution.Outcome(s.outcome)
 		started.SetAttributes(attribute.String("orrery.outcome", outcome.String()))
 		if s.reason != "" {
 			started.SetAttributes(attribute.String("orrery.reason", s.reason))
 		}
-		if outcome == orrery.OutcomeFailed || outcome == orrery.OutcomeLost {
+		if outcome == execution.OutcomeFailed || outcome == execution.OutcomeLost {
 			started.SetStatus(codes.Error, outcome.String()+": "+s.reason)
 		}
 	}

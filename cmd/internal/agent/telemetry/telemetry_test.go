@@ -29,8 +29,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"github.com/orrery-scheduler/orrery"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -149,18 +149,18 @@ var chain = state{
 		Id:        7,
 		Root:      7,
 		JobName:   "backup",
-		Cause:     uint32(orrery.CauseScheduled),
+		Cause:     uint32(execution.CauseScheduled),
 		DueNs:     1000,
 		CreatedNs: 1001,
 		ClosedNs:  1100,
-		Outcome:   uint32(orrery.OutcomeSucceeded),
+		Outcome:   uint32(execution.OutcomeSucceeded),
 		Slots: []*orrerypb.SlotRecord{{Attempts: []*orrerypb.AttemptRecord{
 			{
 				N:          1,
 				Member:     "n1",
 				AssignedNs: 1005,
 				EndedNs:    1020,
-				Outcome:    uint32(orrery.OutcomeFailed),
+				Outcome:    uint32(execution.OutcomeFailed),
 				Reason:     "exit",
 				Result:     &orrerypb.Result{ExitCode: 3},
 			},
@@ -169,7 +169,7 @@ var chain = state{
 				Member:     "n2",
 				AssignedNs: 1050,
 				EndedNs:    1130,
-				Outcome:    uint32(orrery.OutcomeSucceeded),
+				Outcome:    uint32(execution.OutcomeSucceeded),
 				Result:     &orrerypb.Result{Succeeded: true},
 			},
 		}}},
@@ -180,15 +180,15 @@ var chain = state{
 		Parent:    7,
 		Parents:   []*orrerypb.Parent{{Execution: 7}, {Execution: 8}},
 		JobName:   "upload",
-		Cause:     uint32(orrery.CauseChain),
+		Cause:     uint32(execution.CauseChain),
 		CreatedNs: 1101,
 		ClosedNs:  1200,
-		Outcome:   uint32(orrery.OutcomeLost),
+		Outcome:   uint32(execution.OutcomeLost),
 		Reason:    "silent",
 		Slots: []*orrerypb.SlotRecord{
 			{
 				Attempts: []*orrerypb.AttemptRecord{
-					{N: 1, Member: "n1", AssignedNs: 1101, Outcome: uint32(orrery.OutcomeLost), Reason: "silent"},
+					{N: 1, Member: "n1", AssignedNs: 1101, Outcome: uint32(execution.OutcomeLost), Reason: "silent"},
 				},
 			},
 		},
@@ -199,10 +199,13 @@ var chain = state{
 		JobName:   "homeless",
 		CreatedNs: 1300,
 		ClosedNs:  1400,
-		Outcome:   uint32(orrery.OutcomeFailed),
+		Outcome:   uint32(execution.OutcomeFailed),
 		Reason:    "unplaced",
 	},
-	12: {Id: 12, Root: 12, JobName: "gone", CreatedNs: 1500, ClosedNs: 1500, Outcome: uint32(orrery.OutcomeCancelled)},
+	12: {
+		Id: 12, Root: 12, JobName: "gone", CreatedNs: 1500, ClosedNs: 1500,
+		Outcome: uint32(execution.OutcomeCancelled),
+	},
 }
 
 // drawing formats the spans of a message, each below its parent if that is known.
@@ -340,7 +343,7 @@ func TestNewLeaderResendsRecentTraces(t *testing.T) {
 	c := newCollector()
 	server := httptest.NewServer(c)
 	defer server.Close()
-	ended := func(id uint64, at time.Duration, outcome orrery.Outcome) *orrerypb.ExecutionRecord {
+	ended := func(id uint64, at time.Duration, outcome execution.Outcome) *orrerypb.ExecutionRecord {
 		return &orrerypb.ExecutionRecord{
 			Id:        id,
 			Root:      id,
@@ -351,11 +354,11 @@ func TestNewLeaderResendsRecentTraces(t *testing.T) {
 		}
 	}
 	tel := open(t, state{
-		1: ended(1, 10*time.Minute, orrery.OutcomeSucceeded), // it took long
-		2: ended(2, time.Minute, orrery.OutcomeSucceeded),
-		3: ended(3, 10*time.Minute, orrery.OutcomeSkipped),
+		1: ended(1, 10*time.Minute, execution.OutcomeSucceeded), // it took long
+		2: ended(2, time.Minute, execution.OutcomeSucceeded),
+		3: ended(3, 10*time.Minute, execution.OutcomeSkipped),
 		4: {Id: 4, Root: 4, JobName: "job4", CreatedNs: 1},
-		5: ended(5, 10*time.Minute-resendWindow, orrery.OutcomeFailed),
+		5: ended(5, 10*time.Minute-resendWindow, execution.OutcomeFailed),
 	}, io.Discard, Options{OTel: server.URL})
 	tel.Lead()
 	var got []string
@@ -509,12 +512,12 @@ func TestJobGetsTraceContext(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		execution uint64
-		cause     orrery.CauseKind
+		cause     execution.CauseKind
 		want      string
 	}{
-		"a root":               {7, orrery.CauseManual, first},
-		"what follows from it": {9, orrery.CauseChain, child},
-		"of an unknown root":   {11, orrery.CauseChain, ""},
+		"a root":               {7, execution.CauseManual, first},
+		"what follows from it": {9, execution.CauseChain, child},
+		"of an unknown root":   {11, execution.CauseChain, ""},
 	} {
 		run := &orrerypb.RunAttempt{Cause: uint32(c.cause), Attempt: &orrerypb.AttemptRef{Execution: c.execution, N: 1}}
 		if got := tel.Traced(run).GetTraceparent(); got != c.want {
@@ -544,7 +547,7 @@ func TestEarlierExecutionsHaveTraces(t *testing.T) {
 	server := httptest.NewServer(newCollector())
 	defer server.Close()
 	tel := open(t, chain, io.Discard, Options{OTel: server.URL})
-	run := &orrerypb.RunAttempt{Cause: uint32(orrery.CauseChain), Attempt: &orrerypb.AttemptRef{Execution: 9, N: 1}}
+	run := &orrerypb.RunAttempt{Cause: uint32(execution.CauseChain), Attempt: &orrerypb.AttemptRef{Execution: 9, N: 1}}
 	want := idSource("abc").parent(7, 9, 0, 1)
 	for end := time.Now().Add(patience); tel.Traced(run).GetTraceparent() != want; time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {

@@ -11,7 +11,7 @@ import (
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace"
 	"go.opentelemetry.io/otel/sdk/resource"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -182,7 +182,7 @@ func (tr *traces) maybeUnsent() (ids []uint64, known bool) {
 			return nil, false
 		}
 		for _, x := range page {
-			if x.ClosedNs != 0 && orrery.Outcome(x.Outcome) != orrery.OutcomeSkipped {
+			if x.ClosedNs != 0 && execution.Outcome(x.Outcome) != execution.OutcomeSkipped {
 				ids = append(ids, x.Id)
 				ends[x.Id] = x.ClosedNs
 				last = max(last, x.ClosedNs)
@@ -245,7 +245,7 @@ func (tr *traces) parent(run *orrerypb.RunAttempt) string {
 	if !child {
 		root = a.GetExecution()
 	}
-	if cluster == "" || (!child && orrery.CauseKind(run.GetCause()) == orrery.CauseChain) {
+	if cluster == "" || (!child && execution.CauseKind(run.GetCause()) == execution.CauseChain) {
 		return ""
 	}
 	return idSource(cluster).parent(root, a.GetExecution(), uint64(a.GetSlot()), uint64(a.GetN()))

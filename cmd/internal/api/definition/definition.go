@@ -17,11 +17,12 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // Definition is a job or an [api.Named] as read from a text.
@@ -50,7 +51,7 @@ func (d *Definition) Name() string {
 
 // Problems returns the decoding errors, followed by the validation errors of
 // [api.Job.Problems] or [api.Named.Problems].
-func (d *Definition) Problems(cfg orrery.ClusterConfig) (all []error) {
+func (d *Definition) Problems(cfg job.ClusterConfig) (all []error) {
 	if d.Named == nil {
 		all = d.Job.Problems(cfg)
 	} else if d.Name() != "" {
@@ -379,7 +380,7 @@ var synonyms = map[string]string{
 // optionName returns the canonical name of an executor's option, given that name or a synonym, or "" if the executor
 // has no such option.
 func optionName(executor, name string) string {
-	if set, known := orrery.ExecutorOptions(cmp.Or(executor, orrery.ExecutorShell)); known {
+	if set, known := option.OfExecutor(cmp.Or(executor, option.ExecutorShell)); known {
 		for _, o := range set.Options {
 			if o.Name == name || slices.Contains(o.Also, name) {
 				return o.Name
@@ -413,7 +414,7 @@ func LooksLikeJobs(found []Definition, data []byte) bool {
 			return true
 		}
 		for name := range d.value.Pairs() {
-			if (orrery.Nearest(name.Text, typicalFields) != "" && len(name.Text) > 3) ||
+			if (check.Nearest(name.Text, typicalFields) != "" && len(name.Text) > 3) ||
 				slices.Contains(typicalFields, strings.ToLower(name.Text)) {
 				return true
 			}

@@ -8,10 +8,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 func TestParseFile(t *testing.T) {
@@ -89,7 +90,7 @@ func TestInvalidDefinitions(t *testing.T) {
 		"jobs: []\nprune: true\n":                `a.yml:1:1: unknown field "jobs"`,
 	} {
 		_, err := ParseFile("a.yml", []byte(data))
-		if err == nil || err.Error() != want || orrery.CodeOf(err) != orrery.Invalid {
+		if err == nil || err.Error() != want || check.CodeOf(err) != check.Invalid {
 			t.Errorf("%q: %v\nwant %s", data, err, want)
 		}
 	}
@@ -150,7 +151,7 @@ func TestProblemsOfADefinition(t *testing.T) {
 		t.Fatalf("%v, %v", all, err)
 	}
 	var got []string
-	for _, err := range all[0].Problems(orrery.ClusterConfig{}) {
+	for _, err := range all[0].Problems(job.ClusterConfig{}) {
 		got = append(got, all[0].Locate(err)+" "+err.Error())
 	}
 	want := []string{
@@ -202,7 +203,7 @@ func TestAListOfSchedules(t *testing.T) {
 			j.Description != `"schedule": ["x"]` {
 			t.Errorf("JSON: %v, unknown %v, %q of %q; want %q", err, unknown, j.Schedule, j.Description, want)
 		}
-		if _, err := j.ToDomain(orrery.ClusterConfig{}); err != nil {
+		if _, err := j.ToDomain(job.ClusterConfig{}); err != nil {
 			t.Error(err)
 		}
 		documents, err := yaml.Parse([]byte("schedule: " + written + "\n"))

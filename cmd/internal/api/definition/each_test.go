@@ -7,17 +7,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 const eachJob = "name: a\nschedule: '@manually'\ncommand: echo $x $ORRERY_INDEX\n"
 
 // Each form is read, and stays the same through an export and through the Go client.
 func TestEachSurvivesRoundTrips(t *testing.T) {
-	for text, want := range map[string]orrery.Each{
+	for text, want := range map[string]job.Each{
 		"each: 8\nparallel: 25%\nstop_after: 2":       {Shards: 8},
 		"each: {x: '3'}\nparallel: 2":                 {Name: "x", Shards: 3},
 		"each: {x: []}":                               {Name: "x"},
@@ -33,7 +33,7 @@ func TestEachSurvivesRoundTrips(t *testing.T) {
 		"each: {x: [{id: 90071992547409931, a: <b>}]}\nparams: {id: {from: x.id}}": {
 			Name:   "x",
 			List:   []string{`{"a":"<b>","id":90071992547409931}`},
-			Params: orrery.Params{"id": {From: "x.id"}},
+			Params: job.Params{"id": {From: "x.id"}},
 		},
 	} {
 		_, job, err := readOne(t, eachJob+text)
@@ -98,10 +98,10 @@ func TestMistakesInEachHaveTheirPlace(t *testing.T) {
 		"each: {x: [" + strings.Repeat("a,", 1025) + "]}": "1025 items",
 	} {
 		all, err := ParseFile("a.yml", []byte(eachJob+text))
-		if len(all) != 1 || len(all[0].Problems(orrery.ClusterConfig{})) == 0 {
+		if len(all) != 1 || len(all[0].Problems(job.ClusterConfig{})) == 0 {
 			t.Fatalf("%.40s: no problem, or %v", text, err)
 		}
-		got := all[0].Mistake("a", all[0].Problems(orrery.ClusterConfig{})[0])
+		got := all[0].Mistake("a", all[0].Problems(job.ClusterConfig{})[0])
 		if !strings.Contains(got.Message, want) || got.Line != 4 {
 			t.Errorf("%.40s: want %q in line 4: %+v", text, want, got)
 		}
@@ -127,8 +127,8 @@ func TestWarningsAboutEach(t *testing.T) {
 		manual +
 			"each: {x: [a, b]}\nparallel: 1\nstop_after: 2\ncommand: echo $x": "has no effect on 2 items",
 	} {
-		d, job, err := readOne(t, "name: a\n"+text)
-		got := d.Job.Warnings(job, orrery.ClusterConfig{}, time.Time{})
+		d, j, err := readOne(t, "name: a\n"+text)
+		got := d.Job.Warnings(j, job.ClusterConfig{}, time.Time{})
 		if err != nil || len(got) != min(len(want), 1) || (want != "" && !strings.Contains(got[0], want)) {
 			t.Errorf("%s\nwant %q: %q, %v", text, want, got, err)
 		}
@@ -178,8 +178,8 @@ func TestWarningsAboutWhatAParentHandsOn(t *testing.T) {
 	} {
 		_, parent, _ := readOne(t, eachJob+c.parent)
 		_, child, err := readOne(t, "name: b\nneeds: [{job: a}]\ncommand: date\n"+c.child)
-		find := func(string) (orrery.Job, bool) { return parent, true }
-		got := api.ChainWarnings(child, orrery.ClusterConfig{}, time.Time{}, find)
+		find := func(string) (job.Job, bool) { return parent, true }
+		got := api.ChainWarnings(child, job.ClusterConfig{}, time.Time{}, find)
 		if err != nil || len(got) != min(len(c.want), 1) || !strings.Contains(strings.Join(got, ""), c.want) {
 			t.Errorf("%+v: %q, %v", c, got, err)
 		}

@@ -11,10 +11,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 const (
@@ -102,7 +102,7 @@ func DecodeJobs(data []byte, each func(*Definition) error) (d api.Declaration, u
 				return report.Errors[0]
 			}
 		case len(unknown) < maxUnknown:
-			unknown = append(unknown, withSuggestion(name, orrery.Nearest(name, slices.Sorted(maps.Keys(fields)))))
+			unknown = append(unknown, withSuggestion(name, check.Nearest(name, slices.Sorted(maps.Keys(fields)))))
 		}
 		return nil
 	})

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
@@ -63,7 +63,7 @@ func spellingOf(job *yaml.Value) (s spelling) {
 // unknown fields: old clients of Dkron send a field shell beside their executor_config.
 func takesCommandKeys(job *yaml.Value) bool {
 	executor, config := child(job, "executor"), child(job, "executor_config")
-	isShell := executor == nil || executor.None() || executor.Text == "" || executor.Text == orrery.ExecutorShell
+	isShell := executor == nil || executor.None() || executor.Text == "" || executor.Text == option.ExecutorShell
 	return isShell && (config == nil || child(config, "command") == nil)
 }
 
@@ -74,9 +74,9 @@ func (s spelling) has(key string) bool {
 
 // GuessPlugin is for readers that cannot ask a cluster whether kubernetes is a plugin there. It gives a job the rules
 // under which it is, if the job is spelled as those of plugins are, and is only valid as one.
-func (d *Definition) GuessPlugin(cfg orrery.ClusterConfig) {
+func (d *Definition) GuessPlugin(cfg job.ClusterConfig) {
 	j := &d.Job
-	mayBePlugin := j.Executor == orrery.ExecutorKubernetes && j.Rules == 0 && spellingOf(d.value).executors == nil
+	mayBePlugin := j.Executor == option.ExecutorKubernetes && j.Rules == 0 && spellingOf(d.value).executors == nil
 	if !mayBePlugin || len(j.Problems(cfg)) == 0 {
 		return
 	}
@@ -140,7 +140,7 @@ func expandShortForms(job *yaml.Value) {
 			}
 		case "backoff":
 			value.PutBelow("initial")
-		case orrery.ExecutorHTTP:
+		case option.ExecutorHTTP:
 			value.PutBelow("url")
 		}
 	}
@@ -222,7 +222,7 @@ func (r *jobReader) readCommandOptions(names []string) {
 	}
 	if isAuto { // the field command would set the option
 		delete(r.job.ExecutorConfig, "shell")
-		r.job.Executor = orrery.ExecutorShell
+		r.job.Executor = option.ExecutorShell
 		r.job.ExecutorConfig["command"] = r.job.Command
 		r.job.Command = ""
 	}
@@ -355,26 +355,26 @@ func (d *Definition) suggest(field yaml.UnknownField) string {
 	}
 	return cmp.Or(
 		synonyms[name], d.keyOfOption(name), similar,
-		d.keyOfOption(orrery.Nearest(name, commandKeys)), orrery.Nearest(name, executorKeys),
+		d.keyOfOption(check.Nearest(name, commandKeys)), check.Nearest(name, executorKeys),
 	)
 }
 
 // keyOfOption returns where the job would have an option of its executor, or "" if there is no such option. For a job
 // that has no executor yet, it tries them all.
 func (d *Definition) keyOfOption(name string) string {
-	executors := []string{cmp.Or(d.Job.Executor, orrery.ExecutorShell)}
+	executors := []string{cmp.Or(d.Job.Executor, option.ExecutorShell)}
 	if d.Job.Executor == "" && d.Job.Command == "" {
 		executors = append(executors, executorKeys...)
 	}
 	for _, executor := range executors {
-		switch option := optionName(executor, name); {
-		case option == "":
+		switch key := optionName(executor, name); {
+		case key == "":
 		case child(d.value, "executor_config") != nil:
-			return "executor_config." + option
-		case executor == orrery.ExecutorShell:
-			return option
+			return "executor_config." + key
+		case executor == option.ExecutorShell:
+			return key
 		default:
-			return executor + "." + option
+			return executor + "." + key
 		}
 	}
 	return ""

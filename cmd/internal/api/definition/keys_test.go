@@ -5,9 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 func TestAJobComesBackAsItWasWritten(t *testing.T) {
@@ -31,7 +32,7 @@ func TestAJobComesBackAsItWasWritten(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		job, _ := all[0].Job.ToDomain(orrery.ClusterConfig{})
+		job, _ := all[0].Job.ToDomain(job.ClusterConfig{})
 		if got, _ := yaml.Marshal(api.FromDomain(job).AsWritten()); string(got) != text {
 			t.Errorf("wrote\n%sand got\n%s", text, got)
 		}
@@ -61,7 +62,7 @@ func TestMistakesNameTheKeyThatWasWritten(t *testing.T) {
 	} {
 		all, _ := ParseFile("", []byte("name: a\nschedule: '@daily'\n"+keys))
 		got := "no mistake"
-		if problems := all[0].Problems(orrery.ClusterConfig{}); len(problems) > 0 {
+		if problems := all[0].Problems(job.ClusterConfig{}); len(problems) > 0 {
 			m := all[0].Mistake("a", problems[0])
 			got = fmt.Sprintf("%d: %s", m.Line, m.Message)
 		}
@@ -82,7 +83,7 @@ func TestAnOldFieldOfDkronStaysIgnored(t *testing.T) {
 // A request may have the name in its path.
 func TestAnExecutorTellsAJobFromAScope(t *testing.T) {
 	d, _, err := DecodeJob([]byte("scope: shop\nparams: {a: {}}\nhttp: {url: 'http://h/'}"), true)
-	if err != nil || d.Job.Executor != orrery.ExecutorHTTP {
+	if err != nil || d.Job.Executor != option.ExecutorHTTP {
 		t.Errorf("got %+v, %v", d, err)
 	}
 }

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // YAML 1.1 would read these as timestamps, and 07:00 as the number 420.
@@ -24,7 +24,7 @@ func TestUnquotedDatesAndTimesMeanWhatTheySay(t *testing.T) {
 		"name: j\nschedule: 0 2 * * *\ncommand: x\ndays: {only: 12-25}":  `"days":{"only":["12-25"]}`,
 	} {
 		all, err := definition.ParseFile("f.yml", []byte(text))
-		if err != nil || len(all) != 1 || len(all[0].Problems(orrery.ClusterConfig{})) > 0 {
+		if err != nil || len(all) != 1 || len(all[0].Problems(job.ClusterConfig{})) > 0 {
 			t.Errorf("%q: %d definitions, %v", text, len(all), err)
 			continue
 		}
@@ -67,7 +67,7 @@ func TestMistakesInCalendarsAndPauses(t *testing.T) {
 	} {
 		all, _ := definition.ParseFile("f.yml", []byte(text))
 		got := ""
-		for _, err := range all[0].Problems(orrery.ClusterConfig{}) {
+		for _, err := range all[0].Problems(job.ClusterConfig{}) {
 			m := all[0].Mistake(all[0].Name(), err)
 			got += all[0].PositionOf(m) + ": " + m.Message + "\n"
 		}
@@ -120,7 +120,7 @@ uses:
 	if err != nil {
 		t.Fatal(err)
 	}
-	job, err := all[0].Job.ToDomain(orrery.ClusterConfig{})
+	job, err := all[0].Job.ToDomain(job.ClusterConfig{})
 	if got, _ := yaml.Marshal(api.FromDomain(job).Definition()); err != nil || string(got) != text {
 		t.Errorf("%v: exported as\n%s", err, got)
 	}

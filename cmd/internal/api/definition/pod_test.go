@@ -8,23 +8,25 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 const podJobHead = "name: a\nschedule: '@manually'\nparams: {free: {}, size: {choices: [s]}, pin: {secret: true}}\n"
 
-func readPodJob(t *testing.T, text string) (orrery.Job, error) {
+func readPodJob(t *testing.T, text string) (job.Job, error) {
 	t.Helper()
 	all, err := ParseFile("", []byte(text))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return all[0].Job.ToDomain(orrery.ClusterConfig{})
+	return all[0].Job.ToDomain(job.ClusterConfig{})
 }
 
-func validPodJob(t *testing.T, keys string) orrery.Job {
+func validPodJob(t *testing.T, keys string) job.Job {
 	t.Helper()
 	job, err := readPodJob(t, podJobHead+keys)
 	if err != nil {
@@ -121,7 +123,7 @@ func TestWarningsAboutPods(t *testing.T) {
 		{inPod("") + "overlap: skip\non_lost: fail", "on_lost: with fail"},
 		{podOptions("namespace: a") + "rules: 7", "your plugin"},
 	} {
-		got := strings.Join(validPodJob(t, c[0]).Warnings(orrery.ClusterConfig{}, time.Time{}), "\n")
+		got := strings.Join(validPodJob(t, c[0]).Warnings(job.ClusterConfig{}, time.Time{}), "\n")
 		if (got == "") != (c[1] == "") || !strings.Contains(got, c[1]) || strings.Contains(got, "\n") {
 			t.Errorf("%s\ngot %q, want %q", c[0], got, c[1])
 		}
@@ -160,15 +162,15 @@ const nestedPod = `kubernetes:
 func TestAPodComesBackAsItWasWritten(t *testing.T) {
 	const plain = "kubernetes:\n  image: report\n"
 	const plugin = "executor: kubernetes\nexecutor_config:\n  env: A=b\n  pod: web\n"
-	for keys, onLost := range map[string]orrery.OnLost{
-		nestedPod:                            orrery.OnLostWait,
-		plain + "  pod: \"{ }\"\n":           orrery.OnLostWait,
-		plain + "  args: a b\n":              orrery.OnLostWait,
-		plain + "on_lost: retry\n":           orrery.OnLostRetry,
-		plain + "on_lost: fail\n":            orrery.OnLostFail,
-		plain + "overlap: replace\n":         orrery.OnLostRetry,
-		plugin + "rules: 7\n":                orrery.OnLostRetry,
-		plugin + "on_lost: wait\nrules: 6\n": orrery.OnLostWait,
+	for keys, onLost := range map[string]job.OnLost{
+		nestedPod:                            job.OnLostWait,
+		plain + "  pod: \"{ }\"\n":           job.OnLostWait,
+		plain + "  args: a b\n":              job.OnLostWait,
+		plain + "on_lost: retry\n":           job.OnLostRetry,
+		plain + "on_lost: fail\n":            job.OnLostFail,
+		plain + "overlap: replace\n":         job.OnLostRetry,
+		plugin + "rules: 7\n":                job.OnLostRetry,
+		plugin + "on_lost: wait\nrules: 6\n": job.OnLostWait,
 	} {
 		text := "name: a\nneeds:\n- job: b\n" + keys
 		job, err := readPodJob(t, text)
@@ -192,7 +194,7 @@ func TestAPodComesBackAsItWasWritten(t *testing.T) {
 func TestAMistakeInAPodHasItsLine(t *testing.T) {
 	keys := strings.Replace(nestedPod, "image: report", "image: 5", 1)
 	all, _ := ParseFile("", []byte("name: a\nschedule: '@daily'\n"+keys))
-	m := all[0].Mistake("a", all[0].Problems(orrery.ClusterConfig{})[0])
+	m := all[0].Mistake("a", all[0].Problems(job.ClusterConfig{})[0])
 	if m.Line != 21 || !strings.HasPrefix(m.Message, "kubernetes: pod.spec.containers[0].image: ") {
 		t.Errorf("line %d: %s", m.Line, m.Message)
 	}
@@ -209,10 +211,10 @@ func TestARedactedPodKeepsItsShapeAndCannotBeWrittenBack(t *testing.T) {
 		"lifecycle: {preStop: {exec: {command: [stop, --token, hunter2]}}}",
 		"startupProbe: {httpGet: {httpHeaders: [{name: Authorization, value: hunter2}]}}",
 	} {
-		job := validPodJob(t, podOptions("pod: {spec: {containers: [{image: report, "+fields+"}]}}"))
-		for _, shown := range []orrery.Job{job.Redacted(), job.ForReaders()} {
+		j := validPodJob(t, podOptions("pod: {spec: {containers: [{image: report, "+fields+"}]}}"))
+		for _, shown := range []job.Job{j.Redacted(), j.ForReaders()} {
 			pod := shown.ExecutorConfig["pod"]
-			line := orrery.CommandLine(job.Executor, func(name string) string { return shown.ExecutorConfig[name] })
+			line := option.CommandLine(j.Executor, func(name string) string { return shown.ExecutorConfig[name] })
 			if strings.Contains(pod, "hunter2") || line != "report" || shown.CheckShown() == nil {
 				t.Errorf("%s is shown as %s, and listed as %q: %v", fields, pod, line, shown.CheckShown())
 			}
@@ -230,13 +232,13 @@ func TestARedactedPodKeepsItsShapeAndCannotBeWrittenBack(t *testing.T) {
 
 func TestAValueStaysInItsStringOfThePod(t *testing.T) {
 	job := validPodJob(t, inSpec(`hostname: '{{param "free"}}'`))
-	filled, err := orrery.FillOptions(job.Executor, job.AttemptOptions(), nil, map[string]string{"free": `a","b":"`})
+	filled, err := option.Fill(job.Executor, job.AttemptOptions(), nil, map[string]string{"free": `a","b":"`})
 	if want := `{"spec":{"hostname":"a\",\"b\":\""}}`; filled["pod"] != want {
 		t.Errorf("got %s, want %s: %v", filled["pod"], want, err)
 	}
 	for _, value := range []string{"$(PASSWORD)", "a$$b"} {
-		_, err := orrery.FillOptions(job.Executor, job.AttemptOptions(), nil, map[string]string{"free": value})
-		if orrery.CodeOf(err) != orrery.Invalid {
+		_, err := option.Fill(job.Executor, job.AttemptOptions(), nil, map[string]string{"free": value})
+		if check.CodeOf(err) != check.Invalid {
 			t.Errorf("%s, which Kubernetes would expand: %v", value, err)
 		}
 	}
@@ -251,7 +253,7 @@ func TestWithoutAClusterTheFilesOfAPluginStayValid(t *testing.T) {
 		"kubernetes: {image: x, namespace: a}":                                      0,
 	} {
 		all, _ := ParseFile("", []byte(podJobHead+keys))
-		all[0].GuessPlugin(orrery.ClusterConfig{})
+		all[0].GuessPlugin(job.ClusterConfig{})
 		if got := all[0].Job.Rules; got != want {
 			t.Errorf("%s: rules %d, want %d", keys, got, want)
 		}

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 var startOfText = text.Position{Line: 1, Column: 1}
@@ -190,7 +190,7 @@ func child(v *yaml.Value, name string) *yaml.Value {
 // scheduleErrorOffset returns the offset of the error within a schedule, in characters. It is 0 for strings with line
 // breaks or escapes.
 func scheduleErrorOffset(v *yaml.Value) int {
-	at, known := orrery.MistakeAt(orrery.ScheduleSpec{Text: v.Text})
+	at, known := schedule.MistakeAt(schedule.Spec{Text: v.Text})
 	if !known || v.Kind != yaml.Scalar || v.Block || strings.ContainsAny(v.Text, "\n\"\\'") {
 		return 0
 	}

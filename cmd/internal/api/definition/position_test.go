@@ -8,8 +8,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // mistakesIn decodes a text as a server does, and lists "line:column field" for each error.
@@ -22,7 +23,7 @@ func mistakesIn(t *testing.T, data string) (all []string) {
 	_, _, err := decode([]byte(data), func(d *Definition) error {
 		wrong := d.Errors
 		if wrong == nil {
-			wrong = d.Job.Problems(orrery.ClusterConfig{})
+			wrong = d.Job.Problems(job.ClusterConfig{})
 		}
 		for _, err := range append(wrong, d.Unknown...) {
 			m := d.Mistake(d.Job.Name, err)
@@ -102,7 +103,7 @@ func TestAnswersHaveThePositionOfTheirField(t *testing.T) {
 		"retry.max 3: too many":              "2:10 retries: retries 3: too many",
 		"too many jobs":                      "1:1 : too many jobs",
 	} {
-		m := all[0].Mistake("a", orrery.Invalidf("%s", answer))
+		m := all[0].Mistake("a", check.Invalidf("%s", answer))
 		if got := fmt.Sprintf("%d:%d %s: %s", m.Line, m.Column, m.Field, m.Message); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
@@ -127,7 +128,7 @@ func TestMistakesInJSONHaveThePositionsOfYAML(t *testing.T) {
 		_, _, err := DecodeYAMLJobs([]byte(jobs), func(d *Definition) error {
 			wrong := d.Errors
 			if wrong == nil {
-				wrong = d.Job.Problems(orrery.ClusterConfig{})
+				wrong = d.Job.Problems(job.ClusterConfig{})
 			}
 			for _, err := range append(wrong, d.Unknown...) {
 				m := d.Mistake(d.Job.Name, err)

@@ -4,9 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // The API ignores unknown keys in a job, so programs add keys for their own notes, such as "env: production". When a
@@ -134,12 +135,12 @@ func asksForApproval(v *yaml.Value) bool {
 		return hasItem(v, asksForApproval)
 	}
 	on, _ := yaml.Bool(v.Text)
-	return on || orrery.Nearest(v.Text, approvalWords) != ""
+	return on || check.Nearest(v.Text, approvalWords) != ""
 }
 
 func isRedacted(v *yaml.Value) bool {
 	if v.Kind != yaml.Map {
-		return strings.Contains(v.Text, orrery.Redacted) || hasItem(v, isRedacted)
+		return strings.Contains(v.Text, option.Redacted) || hasItem(v, isRedacted)
 	}
 	for _, value := range v.Pairs() {
 		if isRedacted(value) {
@@ -160,7 +161,7 @@ func hasItem(list *yaml.Value, matches func(*yaml.Value) bool) bool {
 
 // hasKeyLike reports whether a map has one of the keys, perhaps misspelled.
 func hasKeyLike(v *yaml.Value, keys []string) bool {
-	return slices.ContainsFunc(v.Names(), func(name string) bool { return orrery.Nearest(name, keys) != "" })
+	return slices.ContainsFunc(v.Names(), func(name string) bool { return check.Nearest(name, keys) != "" })
 }
 
 // hasText reports whether the map v has a non-empty string under the given key. v may be nil.

@@ -6,18 +6,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // readOne parses one definition and converts it for a cluster in Berlin.
-func readOne(t *testing.T, text string) (*Definition, orrery.Job, error) {
+func readOne(t *testing.T, text string) (*Definition, job.Job, error) {
 	t.Helper()
 	all, err := ParseFile("a.yml", []byte(text))
 	if err != nil || len(all) != 1 {
 		t.Fatalf("%s: %d jobs, %v", text, len(all), err)
 	}
-	job, err := all[0].Job.ToDomain(orrery.ClusterConfig{Zone: "Europe/Berlin"})
+	job, err := all[0].Job.ToDomain(job.ClusterConfig{Zone: "Europe/Berlin"})
 	return &all[0], job, err
 }
 
@@ -32,16 +33,16 @@ func TestTimesWithoutAnOffsetAreOfTheJobsZone(t *testing.T) {
 		"schedule: '@daily'\nstarts_at: 2027-01-05 10:00:01":                           "2027-01-05T09:00:01Z",
 		"timezone: America/New_York\nschedule: '@daily'\nstarts_at: 2027-07-05T10:00Z": "2027-07-05T10:00:00Z",
 	} {
-		d, job, err := readOne(t, plainJob+text)
-		if got := job.StartsAt.Format(time.RFC3339); err != nil || got != want {
+		d, j, err := readOne(t, plainJob+text)
+		if got := j.StartsAt.Format(time.RFC3339); err != nil || got != want {
 			t.Errorf("%s\nis %s, want %s; %v", text, got, want, err)
 		}
 		var sent api.Job // as the command line sends it
 		if _, err := Decode(d.Job.AppendJSON(nil), &sent); err != nil {
 			t.Fatal(err)
 		}
-		if again, err := sent.ToDomain(orrery.ClusterConfig{Zone: "Europe/Berlin"}); err != nil ||
-			!again.StartsAt.Equal(job.StartsAt) {
+		if again, err := sent.ToDomain(job.ClusterConfig{Zone: "Europe/Berlin"}); err != nil ||
+			!again.StartsAt.Equal(j.StartsAt) {
 			t.Errorf("%s\nis %s when it is sent, want %s; %v", text, again.StartsAt, want, err)
 		}
 	}
@@ -54,63 +55,63 @@ func TestTimesWithoutAnOffsetAreOfTheJobsZone(t *testing.T) {
 func TestExplicitZero(t *testing.T) {
 	for name, c := range map[string]struct {
 		yaml, json string
-		holds      func(orrery.Job) bool
+		holds      func(job.Job) bool
 	}{
 		"no wait": {
 			"retries: 40\nretry: {backoff: {initial: 0s, factor: 3}}",
 			`"retries":40,"retry":{"backoff":{"initial":"0s","factor":3}}`,
-			func(j orrery.Job) bool {
+			func(j job.Job) bool {
 				return j.Retry.Delay(1, 7) <= 1 && j.Retry.Delay(40, 7) <= 1
 			},
 		},
 		"a maximum delay of 0": {
 			"retry: {backoff: {initial: 5s, max: 0}}",
 			`"retry":{"backoff":{"initial":"5s","max":"0"}}`,
-			func(j orrery.Job) bool { return j.Retry.Delay(3, 7) <= 1 },
+			func(j job.Job) bool { return j.Retry.Delay(3, 7) <= 1 },
 		},
 		"no grace": {
-			"kill_grace: 0s", `"kill_grace":"0s"`, func(j orrery.Job) bool { return j.KillGrace <= 1 },
+			"kill_grace: 0s", `"kill_grace":"0s"`, func(j job.Job) bool { return j.KillGrace <= 1 },
 		},
 		"no history": {
-			"history: 0", `"history":0`, func(j orrery.Job) bool { return j.History == orrery.NoHistory },
+			"history: 0", `"history":0`, func(j job.Job) bool { return j.History == job.NoHistory },
 		},
 		"no queue": {
 			"overlap: queue\nqueue_limit: 0",
 			`"overlap":"queue","queue_limit":0`,
-			func(j orrery.Job) bool { return j.Overlap == orrery.OverlapSkip },
+			func(j job.Job) bool { return j.Overlap == job.OverlapSkip },
 		},
 		"nothing made up for": {
-			"misfire_window: 0s", `"misfire_window":"0s"`, func(j orrery.Job) bool { return j.MisfireWindow <= 1 },
+			"misfire_window: 0s", `"misfire_window":"0s"`, func(j job.Job) bool { return j.MisfireWindow <= 1 },
 		},
 		"misfire_max 0": {
 			"misfire: all\nmisfire_max: 0",
 			`"misfire":"all","misfire_max":0`,
-			func(j orrery.Job) bool { return j.Misfire == orrery.MisfireSkip },
+			func(j job.Job) bool { return j.Misfire == schedule.MisfireSkip },
 		},
 		"nothing said": {
 			"retry: {on: any}",
 			`"history":null`,
-			func(j orrery.Job) bool { return j.History == 100 && j.KillGrace == 10*time.Second },
+			func(j job.Job) bool { return j.History == 100 && j.KillGrace == 10*time.Second },
 		},
 		"an empty text": {
-			"kill_grace: ''", `"kill_grace":""`, func(j orrery.Job) bool { return j.KillGrace == 10*time.Second },
+			"kill_grace: ''", `"kill_grace":""`, func(j job.Job) bool { return j.KillGrace == 10*time.Second },
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, fromYAML, err := readOne(t, plainJob+"schedule: '@daily'\n"+c.yaml)
-			if err != nil || !c.holds(fromYAML.WithDefaults(orrery.ClusterConfig{})) {
+			if err != nil || !c.holds(fromYAML.WithDefaults(job.ClusterConfig{})) {
 				t.Errorf("YAML: %+v, %v", fromYAML, err)
 			}
 			var j api.Job
 			_, err = Decode([]byte(`{"name":"a","schedule":"@daily","command":"date",`+c.json+`}`), &j)
-			fromJSON, wrong := j.ToDomain(orrery.ClusterConfig{})
-			if err != nil || wrong != nil || !c.holds(fromJSON.WithDefaults(orrery.ClusterConfig{})) {
+			fromJSON, wrong := j.ToDomain(job.ClusterConfig{})
+			if err != nil || wrong != nil || !c.holds(fromJSON.WithDefaults(job.ClusterConfig{})) {
 				t.Errorf("JSON: %+v, %v, %v", fromJSON, err, wrong)
 			}
 			shown := api.FromDomain(fromYAML)
-			again, err := shown.ToDomain(orrery.ClusterConfig{})
+			again, err := shown.ToDomain(job.ClusterConfig{})
 			text := string(shown.AppendJSON(nil))
-			if err != nil || !c.holds(again.WithDefaults(orrery.ClusterConfig{})) ||
+			if err != nil || !c.holds(again.WithDefaults(job.ClusterConfig{})) ||
 				strings.Contains(text, "1ns") || strings.Contains(text, ":-") {
 				t.Errorf("shown as %s, %v", text, err)
 			}
@@ -119,7 +120,7 @@ func TestExplicitZero(t *testing.T) {
 	for _, wrong := range []string{"history: -1", "history: some", "queue_limit: 1.5", "kill_grace: 3"} {
 		all, err := ParseFile("a.yml", []byte(plainJob+"schedule: '@daily'\n"+wrong))
 		if err == nil {
-			_, err = all[0].Job.ToDomain(orrery.ClusterConfig{})
+			_, err = all[0].Job.ToDomain(job.ClusterConfig{})
 		}
 		if err == nil {
 			t.Errorf("%s: taken as %+v", wrong, all[0].Job)
@@ -154,11 +155,11 @@ func TestIgnoredFieldsGetAWarning(t *testing.T) {
 		} else if !strings.Contains(text, "executor") {
 			text += "\nexecutor: shell\nexecutor_config: {command: date}"
 		}
-		d, job, err := readOne(t, "name: a\n"+text)
+		d, j, err := readOne(t, "name: a\n"+text)
 		if err != nil {
 			t.Fatal(err)
 		}
-		all := d.Job.Warnings(job, orrery.ClusterConfig{}, time.Now())
+		all := d.Job.Warnings(j, job.ClusterConfig{}, time.Now())
 		if (want == "" && len(all) > 0) ||
 			(want != "" &&
 				!slices.ContainsFunc(all, func(warning string) bool { return strings.HasPrefix(warning, want) })) {

@@ -8,8 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // names says, by the path of a field, what its values name. For a map, it is what the keys name.
@@ -143,9 +144,9 @@ func each(anchor string) *node {
 	items := object()
 	items.Types = []string{"object", "array", "integer"}
 	items.Minimum = new(1.0)
-	items.Maximum = new(float64(orrery.MaxItems))
+	items.Maximum = new(float64(job.MaxItems))
 	items.Required = []string{"from"}
-	items.MaxItems = new(orrery.MaxItems)
+	items.MaxItems = new(job.MaxItems)
 	add(items, "from", describe(
 		&node{Type: "string"},
 		"a job in needs, for its items; or the path to a JSON list: a parameter, or a result such as `customers.ids`",
@@ -185,13 +186,13 @@ func restrict(s *node, words []string) {
 }
 
 // options describes the options of an executor, a trigger or a processor.
-func options(set *orrery.OptionSet, anchor string) *node {
+func options(set *option.Set, anchor string) *node {
 	s := &node{Types: []string{"object", "null"}}
 	if !set.Later { // those may have options that we do not know
 		s.AdditionalProperties = &node{Not: &node{}}
 	}
 	for _, o := range set.Options {
-		add(s, o.Name, option(o, anchor))
+		add(s, o.Name, optionNode(o, anchor))
 		if o.Former != "" {
 			add(s, o.Former, hide(&node{Description: "former name of " + o.Name}))
 		}
@@ -205,15 +206,15 @@ func options(set *orrery.OptionSet, anchor string) *node {
 	return s
 }
 
-// option accepts any value, since each is converted to text, and may be a reference to a secret or a parameter.
-func option(o orrery.Option, anchor string) *node {
+// optionNode accepts any value, since each is converted to text, and may be a reference to a secret or a parameter.
+func optionNode(o option.Option, anchor string) *node {
 	s := &node{Examples: anys(o.Words)}
 	var fallback any = o.Default
 	switch o.Kind {
-	case orrery.OptionSwitch, orrery.OptionShell:
+	case option.KindSwitch, option.KindShell:
 		s.Examples = []any{true, false}
 		fallback = o.Default == "true"
-	case orrery.OptionMethod:
+	case option.KindMethod:
 		s.Examples = []any{"GET", "POST", "PUT", "PATCH", "DELETE", "HEAD"}
 	}
 	if o.Name == "pod" {

@@ -9,8 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // This file has what the schema shares with the tables of docs/reference.md.
@@ -53,10 +54,10 @@ const AboutScript = "in place of `command`: a script, which the interpreter in i
 	"`#!/bin/bash -euo pipefail`"
 
 // CommandOptions returns the options of the executor shell as they stand beside the key command.
-func CommandOptions() (all []orrery.Option) {
-	set, _ := orrery.ExecutorOptions(orrery.ExecutorShell)
+func CommandOptions() (all []option.Option) {
+	set, _ := option.OfExecutor(option.ExecutorShell)
 	for _, o := range set.Options {
-		if o.Kind == orrery.OptionShell {
+		if o.Kind == option.KindShell {
 			o.Default = "true"
 			o.About = "run the command in a shell; a path such as /bin/bash selects the shell. `false` splits it into " +
 				"words instead, and `" + api.ShellAuto + "` uses a shell only if the command has shell syntax"
@@ -109,8 +110,8 @@ func Default(f reflect.StructField, path string) any {
 
 // defaults merges the defaults of an empty job and of a job with a queue.
 var defaults = sync.OnceValue(func() (all map[string]any) {
-	for _, overlap := range []orrery.Overlap{orrery.OverlapQueue, orrery.OverlapAllow} {
-		text, err := json.Marshal(api.FromDomain(orrery.Job{Overlap: overlap}.WithDefaults(orrery.ClusterConfig{})))
+	for _, overlap := range []job.Overlap{job.OverlapQueue, job.OverlapAllow} {
+		text, err := json.Marshal(api.FromDomain(job.Job{Overlap: overlap}.WithDefaults(job.ClusterConfig{})))
 		if err == nil {
 			err = json.Unmarshal(text, &all) // into the same map: queue_limit stays
 		}

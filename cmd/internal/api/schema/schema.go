@@ -23,8 +23,8 @@ import (
 
 	"github.com/google/jsonschema-go/jsonschema"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // File is the name under which the schema is served, and kept in docs.
@@ -49,11 +49,11 @@ const anchorKeys = "^x-"
 // document tells the forms of a document apart by their keys, as package definition does. With if and then, an editor
 // reports the mistake in the form that was meant; with oneOf, it would report that no form fits.
 func document() *node {
-	definitions := map[string]*node{api.KindJob: job()}
+	definitions := map[string]*node{api.KindJob: jobNode()}
 	for _, kind := range api.NamedKinds {
 		definitions[kind] = named(kind)
 	}
-	for _, set := range orrery.ExecutorSets() {
+	for _, set := range option.ExecutorSets() {
 		definitions["executor."+set.Name] = options(set, set.Name)
 	}
 	definitions["definition"] = firstOf(ref(api.KindJob),
@@ -77,8 +77,8 @@ func document() *node {
 	return root
 }
 
-// job describes a job, whose executor decides which options it takes.
-func job() *node {
+// jobNode describes a job, whose executor decides which options it takes.
+func jobNode() *node {
 	s := object()
 	s.Required = []string{"name"}
 	t := reflect.TypeFor[api.Job]()
@@ -98,23 +98,23 @@ func job() *node {
 			Properties: map[string]*node{"executor_config": ref("executor." + executor)},
 		}))
 	}
-	for _, set := range orrery.ExecutorSets() {
+	for _, set := range option.ExecutorSets() {
 		condition := hasKey("executor")
 		condition.Properties = map[string]*node{"executor": {Const: new(any(set.Name))}}
-		if set.Name != orrery.ExecutorKubernetes { // in this spelling it may be a plugin
+		if set.Name != option.ExecutorKubernetes { // in this spelling it may be a plugin
 			byExecutor(condition, set.Name)
 		}
 		if !set.Later { // no enum: plugins add executors
 			s.Properties["executor"].Examples = append(s.Properties["executor"].Examples, set.Name)
 		}
 	}
-	byExecutor(&node{Required: []string{"command"}, Not: hasKey("executor")}, orrery.ExecutorShell)
+	byExecutor(&node{Required: []string{"command"}, Not: hasKey("executor")}, option.ExecutorShell)
 
-	for _, set := range orrery.ProcessorSets() {
+	for _, set := range option.ProcessorSets() {
 		add(s.Properties["processors"], set.Name, describe(options(set, set.Name), set.About, set.Name))
 	}
 	trigger := s.Properties["triggers"].Items
-	for _, set := range orrery.TriggerSets() {
+	for _, set := range option.TriggerSets() {
 		if broker := trigger.Properties[set.Name]; slices.Contains(broker.Types, "object") {
 			trigger.Properties[set.Name] = describe(options(set, "triggers"), broker.Description, "triggers")
 		}
@@ -124,14 +124,14 @@ func job() *node {
 
 // addExecutors gives a job the options of its command, and a key for each other executor.
 func addExecutors(job *node) {
-	add(job, api.KeyScript, describe(&node{Types: []string{"string", "null"}}, AboutScript, orrery.ExecutorShell))
+	add(job, api.KeyScript, describe(&node{Types: []string{"string", "null"}}, AboutScript, option.ExecutorShell))
 	for _, o := range CommandOptions() {
-		add(job, o.Name, option(o, orrery.ExecutorShell))
+		add(job, o.Name, optionNode(o, option.ExecutorShell))
 	}
 	for _, name := range api.ExecutorKeys() {
-		set, _ := orrery.ExecutorOptions(name)
+		set, _ := option.OfExecutor(name)
 		key := &node{Types: []string{"object", "null"}, AllOf: []*node{ref("executor." + name)}}
-		if name == orrery.ExecutorHTTP {
+		if name == option.ExecutorHTTP {
 			key = orText(key)
 		}
 		add(job, name, describe(key, set.About, name))

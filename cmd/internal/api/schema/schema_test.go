@@ -15,12 +15,12 @@ import (
 
 	"github.com/google/jsonschema-go/jsonschema"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/schema"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 var update = flag.Bool("update", false, "rewrite the schema in docs")
@@ -74,7 +74,7 @@ func (u *untyped) UnmarshalJSON(data []byte) error { return json.Unmarshal(data,
 func read(text string) (int, error) {
 	all, err := definition.ParseFile("file.yml", []byte(text))
 	for _, d := range all {
-		if problems := d.Problems(orrery.ClusterConfig{}); err == nil && len(problems) > 0 {
+		if problems := d.Problems(job.ClusterConfig{}); err == nil && len(problems) > 0 {
 			err = problems[0]
 		}
 	}
@@ -122,9 +122,9 @@ func TestRealDefinitionsFit(t *testing.T) {
 }
 
 func TestTheSchemaAgreesWithTheReader(t *testing.T) {
-	const job = "name: a\nschedule: '@daily'\ncommand: ls\n"
+	const body = "name: a\nschedule: '@daily'\ncommand: ls\n"
 	const call = "name: a\nschedule: '@daily'\nexecutor: http\n"
-	exported, err := json.Marshal(api.FromDomain(orrery.Job{
+	exported, err := json.Marshal(api.FromDomain(job.Job{
 		Name:           "a",
 		Schedule:       "@daily",
 		Executor:       "shell",
@@ -141,43 +141,43 @@ func TestTheSchemaAgreesWithTheReader(t *testing.T) {
 		"no document":          {"# nothing\n---\n", ""},
 		"only anchors":         {"x-common: &c {retries: 1}", ""},
 		"a list with anchors":  {"x-common: &c {command: ls}\njobs:\n- {<<: *c, name: a, schedule: '@daily'}\n- {resource: db, capacity: 2GB}", ""},
-		"keys without values":  {job + "retry:\noverlap:\ntags:\nneeds:\ntimeout:\nretries:", ""},
+		"keys without values":  {body + "retry:\noverlap:\ntags:\nneeds:\ntimeout:\nretries:", ""},
 		"text without quotes": {
 			"name: 2027\nschedule: '@daily'\ncommand: true\ntags: {server: true, rack: 4}", "",
 		},
 		"several schedules":          {"name: a\ncommand: ls\nschedule: ['@daily', '0 12 * * *']", ""},
-		"zero without a unit":        {job + "kill_grace: 0", ""},
-		"one word for a list":        {job + "days: {except: SUN}\nnotify: {when: failure}", ""},
+		"zero without a unit":        {body + "kill_grace: 0", ""},
+		"one word for a list":        {body + "days: {except: SUN}\nnotify: {when: failure}", ""},
 		"dates with names":           {"calendar: c\ndates:\n- 2027-05-06: Ascension\n- 12-25 Christmas", ""},
 		"a pause of jobs":            {"pause: p\njobs: [a]\nscope: shop", ""},
 		"a scope":                    {"scope: shop\nrun_as: shop\nread: ['*']", ""},
 		"a plugin's options":         {"name: a\nschedule: '@daily'\nexecutor: mine\nexecutor_config: {any: [1]}", ""},
-		"options beside a command":   {job + "executor_config: {env: {A: b}, mem_limit_kb: 1000, project: p}", ""},
-		"the keys of a command":      {job + "env: {A: b}\ncwd: /\nshell: auto", ""},
+		"options beside a command":   {body + "executor_config: {env: {A: b}, mem_limit_kb: 1000, project: p}", ""},
+		"the keys of a command":      {body + "env: {A: b}\ncwd: /\nshell: auto", ""},
 		"an executor's key":          {"name: a\nschedule: '@daily'\nhttp: {url: 'http://h/'}", ""},
 		"an unknown option below it": {"name: a\nschedule: '@daily'\nhttp: {url: 'http://h/', cwd: /}", "cwd"},
-		"the long form of retries":   {job + "retries: {count: 2, member: same, backoff: {max: 1m}}", ""},
-		"an unknown key in it":       {job + "retries: {node: same}", "node"},
+		"the long form of retries":   {body + "retries: {count: 2, member: same, backoff: {max: 1m}}", ""},
+		"an unknown key in it":       {body + "retries: {node: same}", "node"},
 		"the quota of executions":    {"scope: shop\nrun_as: shop\nquotas: {executions: 2}", ""},
-		"an unknown key":             {job + "retrys: 1", "retrys"},
-		"an unknown key below":       {job + "retry: {backoff: {start: 1s}}", "start"},
+		"an unknown key":             {body + "retrys: 1", "retrys"},
+		"an unknown key below":       {body + "retry: {backoff: {start: 1s}}", "start"},
 		"an unknown key in a list":   {"- {name: a, command: ls, needs: [{job: b, when: success}]}", "when"},
 		"an unknown key under jobs":  {"jobs:\n- {name: a, command: ls, cron: '@daily'}", "cron"},
 		"no name":                    {"schedule: '@daily'\ncommand: ls", "name"},
-		"an unknown word":            {job + "overlap: never", "overlap"},
-		"an unknown word in a list":  {job + "notify: {when: [failed]}", "when"},
-		"an unknown word for a list": {job + "notify: {when: failed}", "when"},
-		"a duration without a unit":  {job + "timeout: 30", "timeout"},
-		"a negative count":           {job + "retries: -1", "retries"},
-		"a list in place of a need":  {job + "needs: [[b]]", "needs"},
-		"a need without a job":       {job + "needs: [{on: failure}]", "job"},
+		"an unknown word":            {body + "overlap: never", "overlap"},
+		"an unknown word in a list":  {body + "notify: {when: [failed]}", "when"},
+		"an unknown word for a list": {body + "notify: {when: failed}", "when"},
+		"a duration without a unit":  {body + "timeout: 30", "timeout"},
+		"a negative count":           {body + "retries: -1", "retries"},
+		"a list in place of a need":  {body + "needs: [[b]]", "needs"},
+		"a need without a job":       {body + "needs: [{on: failure}]", "job"},
 		"another executor's option":  {call + "executor_config: {url: 'http://h/', cwd: /}", "cwd"},
 		"a missing option":           {call + "executor_config: {method: GET}", "url"},
-		"a command's unknown option": {job + "executor_config: {dir: /}", "dir"},
+		"a command's unknown option": {body + "executor_config: {dir: /}", "dir"},
 		"a broker's unknown option": {
 			"name: a\ncommand: ls\ntriggers: [{nats: {url: 'nats://h', subject: s, topic: t}}]", "topic",
 		},
-		"a processor's unknown key": {job + "processors: {files: {dir: /}}", "dir"},
+		"a processor's unknown key": {body + "processors: {files: {dir: /}}", "dir"},
 		"a key of another kind":     {"calendar: c\ndates: [12-25]\ncapacity: 1", "capacity"},
 	}
 	s := published(t)

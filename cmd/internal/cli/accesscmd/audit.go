@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
@@ -21,6 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/timeflag"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // AuditCommand returns `orrery audit`, which lists or follows the audit log.
@@ -125,7 +125,7 @@ func followAudit(cmd *cobra.Command, c *client.Client, query client.AuditQuery, 
 		case <-time.After(out.Every):
 		}
 		if rows, err = auditAfter(ctx, c, query, last); err != nil && ctx.Err() == nil {
-			if orrery.CodeOf(err) != orrery.Unavailable {
+			if check.CodeOf(err) != check.Unavailable {
 				return err
 			}
 			fmt.Fprintln(cmd.ErrOrStderr(), "warning: cannot read the audit log, retrying:", err)

@@ -18,7 +18,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
@@ -29,6 +28,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/verbs"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/login"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // loginTimeout is how long the command waits for the browser.
@@ -59,7 +60,7 @@ func LoginCommand() *cobra.Command {
 // delivers the other half to a port on loopback, or with paste the user copies it. See package login.
 func logIn(cmd *cobra.Command, c *client.Client, cfg client.Config, paste bool) error {
 	provider, err := c.Provider(cmd.Context())
-	if err != nil && orrery.CodeOf(err) != orrery.NotFound { // an older release has no such route
+	if err != nil && check.CodeOf(err) != check.NotFound { // an older release has no such route
 		return err
 	}
 	if !strings.HasPrefix(provider.URL, "https://") && !strings.HasPrefix(provider.URL, "http://") {
@@ -93,7 +94,7 @@ func logIn(cmd *cobra.Command, c *client.Client, cfg client.Config, paste bool) 
 		case other := <-halves:
 			err := checkAndSaveLogin(ctx, cfg, cmd.OutOrStdout(), login.Join(own, other.code))
 			other.result <- err
-			if err == nil || paste || orrery.CodeOf(err) != client.Denied {
+			if err == nil || paste || check.CodeOf(err) != client.Denied {
 				// Only a wrong code on the port keeps the loop waiting: any local program can call the port, and must
 				// not be able to abort the login.
 				return err
@@ -110,8 +111,8 @@ func checkAndSaveLogin(ctx context.Context, cfg client.Config, out io.Writer, to
 		return err
 	}
 	session, err := c.Session(ctx)
-	if orrery.CodeOf(err) == client.Denied {
-		return orrery.Errorf(client.Denied, "the code does not belong to this login: run orrery login again")
+	if check.CodeOf(err) == client.Denied {
+		return check.Errorf(client.Denied, "the code does not belong to this login: run orrery login again")
 	} else if err != nil {
 		return err
 	}
@@ -236,7 +237,7 @@ func WhoamiCommand() *cobra.Command {
 				t.Add("EXPIRES", s.ExpiresAt)
 			}
 			if s.Roles == nil { // an older member reports a single role, in the field Scope
-				s.Roles = []api.Grant{{Scope: orrery.AllScopes, Role: s.Scope}}
+				s.Roles = []api.Grant{{Scope: access.AllScopes, Role: s.Scope}}
 			}
 			if len(s.Roles) == 0 {
 				t.Add("ROLE", "none: no scope names your groups or your address")

@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
@@ -21,6 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/prompt"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/verbs"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // SecretCommand returns `orrery secret` with its subcommands.
@@ -42,7 +42,7 @@ func secretSetCommand() *cobra.Command {
 		Args:              command.CheckArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: complete.FirstName(lookup.SecretNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) (err error) {
-		if err := orrery.CheckSecretName(names[0]); err != nil {
+		if err := option.CheckSecretName(names[0]); err != nil {
 			return exit.Usagef("%w", err)
 		}
 		if role != "write" && role != "admin" {

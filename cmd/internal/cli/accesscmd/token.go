@@ -15,7 +15,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
@@ -28,6 +27,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/timeflag"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/verbs"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -184,7 +185,7 @@ func printWorkerSteps(w io.Writer, t api.Token, address string) {
 		connect = "https://" + u.Host + u.EscapedPath()
 	}
 	jobs := "jobs of scope " + t.Scope
-	if t.Scope == orrery.AllScopes {
+	if t.Scope == access.AllScopes {
 		jobs = "jobs of any scope"
 	}
 	fmt.Fprintf(w, "the token is shown only once; it admits remote workers until %s\n"+
@@ -306,7 +307,7 @@ func tokenDeleteCommand() *cobra.Command {
 		if by != "" {
 			revoked, err := c.RevokeTokensBy(cmd.Context(), by)
 			if revoked.LoginsLeft > 0 {
-				return orrery.Errorf(client.Denied, "tokens deleted: %d, but %s",
+				return check.Errorf(client.Denied, "tokens deleted: %d, but %s",
 					len(revoked.IDs), store.DescribeLoginLeft(by))
 			}
 			return output.PrintOnSuccess(cmd, err, fmt.Sprintf("tokens and logins deleted: %d", len(revoked.IDs)))
@@ -318,7 +319,7 @@ func tokenDeleteCommand() *cobra.Command {
 		all = slices.DeleteFunc(all, func(t api.Token) bool { return t.Name != given[0] && t.ID != given[0] })
 		switch len(all) {
 		case 0:
-			return orrery.Errorf(orrery.NotFound, "no token %q: see orrery token list", given[0])
+			return check.Errorf(check.NotFound, "no token %q: see orrery token list", given[0])
 		case 1:
 			return output.PrintOnSuccess(cmd, c.RevokeToken(cmd.Context(), all[0].ID), "deleted "+all[0].Name)
 		}

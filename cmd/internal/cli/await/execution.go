@@ -9,13 +9,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	public "github.com/orrery-scheduler/orrery/cmd/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/describe"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // PollInterval is the time between two requests while a command waits for progress.
@@ -28,7 +29,7 @@ func ReportOutcome(cmd *cobra.Command, x public.Execution) error {
 	if x.Reason != "" && (x.Progress == nil || x.Progress.Failed == 0) {
 		ended := api.Execution{Reason: x.Reason, ExitCode: x.ExitCode, NodeName: x.NodeName, Problem: x.Problem}
 		ended.Blocker = x.Blocker
-		if x.State == "lost" || x.Reason == string(orrery.ReasonExit) {
+		if x.State == "lost" || x.Reason == string(execution.ReasonExit) {
 			// The reason alone would blame the member even if Kubernetes has evicted the pod, and would give an exit
 			// code to a call that was not sent.
 			ended.Failure = x.Failure
@@ -143,7 +144,7 @@ func ExplainError(cmd *cobra.Command, c *client.Client, job, id string, err erro
 	if cmd.Context().Err() != nil {
 		return exit.With(exit.Failed, fmt.Errorf("stopped waiting: execution %s continues", id))
 	}
-	if orrery.CodeOf(err) != orrery.NotFound {
+	if check.CodeOf(err) != check.NotFound {
 		return err
 	}
 	j, gone := c.Job(cmd.Context(), job)

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // maxGapsNamed is how many attempts the warning about missing output names, so that it fits on one screen. Further
@@ -70,5 +70,5 @@ func (c *ExecutionCount) Add(x *api.Execution) {
 // LacksOutput reports whether an error from reading output means that this output is gone or cannot be reached. A
 // command that shows many outputs should then note the gap, and continue with the others.
 func LacksOutput(err error) bool {
-	return orrery.CodeOf(err) == orrery.NotFound || orrery.CodeOf(err) == orrery.Unavailable
+	return check.CodeOf(err) == check.NotFound || check.CodeOf(err) == check.Unavailable
 }

@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // PrintItemHeading prints the line that precedes the output of an item.
@@ -76,7 +76,7 @@ func waitForChosen(cmd *cobra.Command, c *client.Client, job, id string) error {
 	failed := Items(cmd, c, job, id)
 	x, _ := c.Execution(cmd.Context(), job, id) // if this fails, the outcome of the whole execution counts
 	p := x.Progress
-	if p == nil || orrery.Reason(x.Reason) != orrery.ReasonIncomplete || p.Total == 0 || p.Succeeded < p.Total {
+	if p == nil || execution.Reason(x.Reason) != execution.ReasonIncomplete || p.Total == 0 || p.Succeeded < p.Total {
 		return failed
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "execution %s: %s succeeded, but the execution is incomplete\n",

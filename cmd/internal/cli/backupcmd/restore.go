@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
@@ -20,6 +19,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/filearg"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 )
 
@@ -143,20 +143,20 @@ func (f restoreFlags) preview(
 	}
 	defer snapshot.Close()
 	plan, err := c.PlanRestore(ctx, snapshot, how)
-	isOlder := orrery.CodeOf(err) == orrery.NotFound || (err == nil && plan.Access == "")
+	isOlder := check.CodeOf(err) == check.NotFound || (err == nil && plan.Access == "")
 	switch {
 	case f.drill && (isOlder || (err == nil && !plan.Drill)):
-		return orrery.Errorf(orrery.Conflict,
+		return check.Errorf(check.Conflict,
 			"--drill: the cluster runs an older release, which does not support drills and would start the jobs; "+
 				"upgrade it first")
 	case isOlder && f.access+f.archive != "":
-		return orrery.Errorf(orrery.Conflict, "--access and --archive: the cluster runs an older release, "+
+		return check.Errorf(check.Conflict, "--access and --archive: the cluster runs an older release, "+
 			"which does not support these flags; upgrade it first")
 	case err == nil:
 		return f.printPlan(w, plan)
 	case isOlder:
 		fmt.Fprintln(w, "warning: the cluster runs an older release: restoring runs the work missed since the snapshot, and lifts any pause")
-	case f.force, orrery.CodeOf(err) == orrery.Conflict, orrery.CodeOf(err) == orrery.Invalid:
+	case f.force, check.CodeOf(err) == check.Conflict, check.CodeOf(err) == check.Invalid:
 		return err
 	default:
 		fmt.Fprintf(w, "warning: cannot list the work missed since the snapshot: %v\n", err)

@@ -15,13 +15,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/connect"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/filearg"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -174,7 +174,7 @@ func inspectSnapshot(path string) (info snapshotInfo, err error) {
 	counted := &filearg.CountingWriter{To: io.Discard}
 	from := bufio.NewReader(io.TeeReader(f, counted))
 	if begin, _ := from.Peek(64); isText(begin) {
-		return info, orrery.Invalidf("%s is a text file, not a snapshot: use `orrery job apply` for job definitions, or `orrery job import dkron` for a Dkron export", path)
+		return info, check.Invalidf("%s is a text file, not a snapshot: use `orrery job apply` for job definitions, or `orrery job import dkron` for a Dkron export", path)
 	}
 	state, err := ReadState(from)
 	if newer, is := errors.AsType[*snapshotfile.Newer](err); is {

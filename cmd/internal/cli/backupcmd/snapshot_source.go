@@ -13,12 +13,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/filearg"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -105,8 +105,8 @@ func newestSnapshot(
 		return nil, 0, err
 	}
 	if len(all) == 0 {
-		return nil, 0, orrery.Errorf(
-			orrery.NotFound, "no snapshot in %s: expected the address that was given to orrery archive set",
+		return nil, 0, check.Errorf(
+			check.NotFound, "no snapshot in %s: expected the address that was given to orrery archive set",
 			archive.SnapshotsFolder,
 		)
 	}
@@ -137,8 +137,8 @@ func newestInUse(ctx context.Context, b archive.Bucket, all []archive.Snapshot, 
 	for _, s := range slices.Backward(all) {
 		fmt.Fprintf(report, "reading %s\n", s.Name())
 		state, err := readSnapshotIn(ctx, b, s.Name())
-		switch code := orrery.CodeOf(err); {
-		case code == orrery.Invalid || code == orrery.NotFound:
+		switch code := check.CodeOf(err); {
+		case code == check.Invalid || code == check.NotFound:
 			fmt.Fprintf(report, "warning: %v\n", err)
 		case err != nil:
 			return nil, err
@@ -154,7 +154,7 @@ func newestInUse(ctx context.Context, b archive.Bucket, all []archive.Snapshot, 
 		}
 	}
 	if len(unused) == 0 {
-		return nil, orrery.Invalidf("none of its %d snapshots can be read", len(all))
+		return nil, check.Invalidf("none of its %d snapshots can be read", len(all))
 	}
 	return readSnapshotIn(ctx, b, unused[0])
 }
@@ -179,7 +179,7 @@ func readSnapshotIn(ctx context.Context, b archive.Bucket, name string) (*store.
 	defer object.Close()
 	path, err := copyToTemp(object)
 	if err != nil {
-		return nil, orrery.Errorf(orrery.Unavailable, "read %s: %v", name, err)
+		return nil, check.Errorf(check.Unavailable, "read %s: %v", name, err)
 	}
 	defer os.Remove(path)
 	f, err := os.Open(path)
@@ -190,11 +190,11 @@ func readSnapshotIn(ctx context.Context, b archive.Bucket, name string) (*store.
 	state, err := ReadState(bufio.NewReader(f))
 	if _, newer := errors.AsType[*snapshotfile.Newer](err); newer {
 		// The code is not Invalid, so that the caller does not skip this intact snapshot for an older one.
-		return nil, orrery.Errorf(orrery.Conflict, "%s was written by a later release than this program: "+
+		return nil, check.Errorf(check.Conflict, "%s was written by a later release than this program: "+
 			"upgrade this program", name)
 	}
 	if err != nil {
-		return nil, orrery.Invalidf("%s: %v", name, err)
+		return nil, check.Invalidf("%s: %v", name, err)
 	}
 	return state, nil
 }

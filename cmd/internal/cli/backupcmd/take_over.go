@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/clusterid"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -87,7 +87,7 @@ func writesAs(ctx context.Context, c *client.Client, writer string) (bool, error
 		return false, nil
 	}
 	setting, err := c.Archive(ctx)
-	if orrery.CodeOf(err) == orrery.NotFound { // its release has no archives
+	if check.CodeOf(err) == check.NotFound { // its release has no archives
 		return false, nil
 	}
 	return setting.Writer == writer, err

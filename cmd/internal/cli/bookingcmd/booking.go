@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/await"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
@@ -20,6 +19,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/prompt"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // Command returns `orrery booking` with its subcommands.
@@ -134,7 +134,7 @@ func keysToRetry(cmd *cobra.Command, c *client.Client, job string, changed comma
 	if differing == "" || yes {
 		return keys, nil
 	}
-	return keys, await.Confirm(cmd, orrery.Errorf(orrery.Conflict,
+	return keys, await.Confirm(cmd, check.Errorf(check.Conflict,
 		"the failed bookings have different values for %s, and -p would give all of them the same value", differing))
 }
 

@@ -17,9 +17,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	public "github.com/orrery-scheduler/orrery/cmd/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // JobQuery selects jobs. The zero value selects all.
@@ -94,7 +95,7 @@ func (c *Client) Jobs(ctx context.Context, q JobQuery) (jobs []api.Job, err erro
 
 // containsText reports whether a job's name, display name, owner or command contains the lower-case text.
 func containsText(j api.Job, search string) bool {
-	command := orrery.CommandLine(j.MeantExecutor(), func(option string) string { return j.ExecutorConfig[option] })
+	command := option.CommandLine(j.MeantExecutor(), func(option string) string { return j.ExecutorConfig[option] })
 	return slices.ContainsFunc([]string{j.Name, j.DisplayName, j.Owner, command}, func(text string) bool {
 		return strings.Contains(strings.ToLower(text), search)
 	})
@@ -356,7 +357,7 @@ func (c *Client) Cancel(ctx context.Context, job, id string) error {
 
 func copyAll(to io.Writer, from io.Reader) error {
 	if _, err := io.Copy(to, from); err != nil {
-		return orrery.Errorf(orrery.Unavailable, "read the response: %v", err)
+		return check.Errorf(check.Unavailable, "read the response: %v", err)
 	}
 	return nil
 }
@@ -495,7 +496,7 @@ func (c *Client) PlanRestore(
 ) (plan api.RestorePlan, err error) {
 	response, err := c.upload(ctx, "/v1/snapshot:plan", restoreQuery(how), from)
 	if failed := new(failure); errors.As(err, &failed) && failed.status == http.StatusNotFound {
-		return plan, orrery.Errorf(orrery.NotFound, "%v", err)
+		return plan, check.Errorf(check.NotFound, "%v", err)
 	}
 	if err != nil {
 		return plan, err
@@ -547,7 +548,7 @@ func (c *Client) Status(ctx context.Context) (s api.Status, err error) {
 // Overview returns the status with more details. Older servers return only the status.
 func (c *Client) Overview(ctx context.Context) (o api.Overview, err error) {
 	err = c.getLocal(ctx, "/v1/overview", nil, &o)
-	if orrery.CodeOf(err) == orrery.Invalid {
+	if check.CodeOf(err) == check.Invalid {
 		o.Status, err = c.Status(ctx)
 	}
 	return o, err
@@ -654,7 +655,7 @@ func (c *Client) Restore(ctx context.Context, jobs []api.Job) (lines []string, e
 		return nil, err
 	}
 	if err := json.Unmarshal([]byte(text), &lines); err != nil {
-		return nil, orrery.Errorf(orrery.Unknown, "read the response from %s: %v", c.public, err)
+		return nil, check.Errorf(check.Unknown, "read the response from %s: %v", c.public, err)
 	}
 	return lines, nil
 }

@@ -15,15 +15,15 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	public "github.com/orrery-scheduler/orrery/cmd/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // Denied is the code of an error for a missing or unknown token, or one without the required scope. The
 // other codes are those of package orrery.
-const Denied = orrery.Code(public.Denied)
+const Denied = check.Code(public.Denied)
 
 // ErrNoAgent and ErrNoToken identify errors that the caller can fix: no agent listens at the address, or
 // the cluster requires a token.
@@ -136,11 +136,11 @@ func TLS(cfg Config) (_ *tls.Config, err error) {
 func readCAs(path string) (*x509.CertPool, error) {
 	certs, err := text.ReadPEM(path)
 	if err != nil {
-		return nil, orrery.Invalidf("CA file: %v", err)
+		return nil, check.Invalidf("CA file: %v", err)
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(certs) {
-		return nil, orrery.Invalidf("CA file %s: no certificate found: expected PEM", path)
+		return nil, check.Invalidf("CA file %s: no certificate found: expected PEM", path)
 	}
 	return pool, nil
 }
@@ -173,7 +173,7 @@ func (c *Client) convert(err error) error {
 		return err
 	}
 	f := &failure{
-		error:    &orrery.Error{Code: orrery.Code(e.Code), Text: e.Message},
+		error:    &check.Error{Code: check.Code(e.Code), Text: e.Message},
 		status:   e.Status,
 		mistakes: e.Mistakes,
 		override: e.Override,

@@ -19,10 +19,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 const patience = 2 * time.Minute
@@ -74,33 +74,33 @@ func TestCallsWithoutKeyAreNotRetried(t *testing.T) {
 		},
 	} {
 		r := &replies{all: []func(http.ResponseWriter){status(503, "no leader")}}
-		if err := ask(connect(t, r)); orrery.CodeOf(err) != orrery.Unavailable || len(r.seen) != 1 {
+		if err := ask(connect(t, r)); check.CodeOf(err) != check.Unavailable || len(r.seen) != 1 {
 			t.Errorf("%s: %v after %d requests, want unavailable after one", name, err, len(r.seen))
 		}
 	}
 }
 
 func TestErrorsHaveTheCodeOfTheirStatus(t *testing.T) {
-	problem, _ := json.Marshal(api.Problem{Detail: "job \"a\": no such job", Code: orrery.NotFound})
+	problem, _ := json.Marshal(api.Problem{Detail: "job \"a\": no such job", Code: check.NotFound})
 	for code, c := range map[int]struct {
 		body string
-		code orrery.Code
+		code check.Code
 		text string
 	}{
-		400: {"Job validation failed: name", orrery.Invalid, "Job validation failed: name"},
+		400: {"Job validation failed: name", check.Invalid, "Job validation failed: name"},
 		401: {"no token", Denied, "no token"},
 		403: {"scope", Denied, "scope"},
-		404: {string(problem), orrery.NotFound, `job "a": no such job`},
-		405: {"", orrery.Invalid, "405 Method Not Allowed"},
-		409: {"changed", orrery.Conflict, "changed"},
-		412: {"changed", orrery.Conflict, "changed"},
-		413: {"long", orrery.Invalid, "long"},
-		500: {"a bug", orrery.Internal, "a bug"},
+		404: {string(problem), check.NotFound, `job "a": no such job`},
+		405: {"", check.Invalid, "405 Method Not Allowed"},
+		409: {"changed", check.Conflict, "changed"},
+		412: {"changed", check.Conflict, "changed"},
+		413: {"long", check.Invalid, "long"},
+		500: {"a bug", check.Internal, "a bug"},
 	} {
 		_, err := connect(t, &replies{all: []func(http.ResponseWriter){status(code, c.body)}}).
 			Job(context.Background(), "a")
-		if orrery.CodeOf(err) != c.code || err.Error() != c.text {
-			t.Errorf("%d: %s %q, want %s %q", code, orrery.CodeOf(err), err, c.code, c.text)
+		if check.CodeOf(err) != c.code || err.Error() != c.text {
+			t.Errorf("%d: %s %q, want %s %q", code, check.CodeOf(err), err, c.code, c.text)
 		}
 	}
 }
@@ -108,8 +108,8 @@ func TestErrorsHaveTheCodeOfTheirStatus(t *testing.T) {
 // An older agent's 404 for an unknown route must not look like a missing job.
 func TestUnknownRouteIsNotNotFound(t *testing.T) {
 	_, err := connect(t, http.NotFoundHandler()).Status(context.Background())
-	if orrery.CodeOf(err) != orrery.Invalid || !strings.HasPrefix(err.Error(), "/v1/status is unknown to this member") {
-		t.Errorf("%s %v", orrery.CodeOf(err), err)
+	if check.CodeOf(err) != check.Invalid || !strings.HasPrefix(err.Error(), "/v1/status is unknown to this member") {
+		t.Errorf("%s %v", check.CodeOf(err), err)
 	}
 }
 
@@ -118,7 +118,7 @@ func TestRetriesTimeOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.Toggle(context.Background(), "a"); orrery.CodeOf(err) != orrery.Unavailable ||
+	if _, err := c.Toggle(context.Background(), "a"); check.CodeOf(err) != check.Unavailable ||
 		!errors.Is(err, ErrNoAgent) {
 		t.Errorf("a write that was never sent: %v, want unavailable", err)
 	}
@@ -127,10 +127,10 @@ func TestRetriesTimeOut(t *testing.T) {
 	if c, err = New(Config{Address: server.URL, Patience: 300 * time.Millisecond}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.Toggle(context.Background(), "a"); orrery.CodeOf(err) != orrery.Unknown {
+	if _, err := c.Toggle(context.Background(), "a"); check.CodeOf(err) != check.Unknown {
 		t.Errorf("a write whose answers were lost: %v, want unknown", err)
 	}
-	if _, err := c.Job(context.Background(), "a"); orrery.CodeOf(err) != orrery.Unavailable {
+	if _, err := c.Job(context.Background(), "a"); check.CodeOf(err) != check.Unavailable {
 		t.Errorf("a read whose answers were lost: %v, want unavailable", err)
 	}
 }
@@ -153,7 +153,7 @@ func TestNamesAndQueriesAreEscaped(t *testing.T) {
 
 func TestBadAddresses(t *testing.T) {
 	for _, address := range []string{"", "ftp://a", "http://", "http://a b"} {
-		if _, err := New(Config{Address: address}); orrery.CodeOf(err) != orrery.Invalid {
+		if _, err := New(Config{Address: address}); check.CodeOf(err) != check.Invalid {
 			t.Errorf("%q: %v, want invalid", address, err)
 		}
 	}
@@ -168,7 +168,7 @@ func TestAnUntrustedServerIsDenied(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.Jobs(context.Background(), JobQuery{}); orrery.CodeOf(err) != Denied {
+	if _, err := c.Jobs(context.Background(), JobQuery{}); check.CodeOf(err) != Denied {
 		t.Errorf("%v, want denied", err)
 	}
 	own, other := filepath.Join(t.TempDir(), "ca.pem"), filepath.Join(t.TempDir(), "other.pem")
@@ -180,14 +180,14 @@ func TestAnUntrustedServerIsDenied(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		cfg  Config
-		code orrery.Code
+		code check.Code
 	}{
 		"unchecked":              {Config{SkipVerify: true}, ""},
 		"trusted":                {Config{CAFile: own}, ""},
 		"trusted by its name":    {Config{CAFile: own, ServerName: "example.com"}, ""},
 		"of another name":        {Config{CAFile: own, ServerName: "example.org"}, Denied},
-		"an invalid file":        {Config{CAFile: own + "x"}, orrery.Invalid},
-		"a file of other things": {Config{CAFile: other}, orrery.Invalid},
+		"an invalid file":        {Config{CAFile: own + "x"}, check.Invalid},
+		"a file of other things": {Config{CAFile: other}, check.Invalid},
 	} {
 		test.cfg.Address = server.URL
 		test.cfg.Patience = patience
@@ -195,7 +195,7 @@ func TestAnUntrustedServerIsDenied(t *testing.T) {
 		if err == nil {
 			_, err = c.Jobs(t.Context(), JobQuery{})
 		}
-		if orrery.CodeOf(err) != test.code {
+		if check.CodeOf(err) != test.code {
 			t.Errorf("%s: %v, want %q", name, err, test.code)
 		}
 	}
@@ -209,11 +209,11 @@ func TestNoToken(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.Jobs(t.Context(), JobQuery{}); !errors.Is(err, ErrNoToken) || orrery.CodeOf(err) != Denied {
+	if _, err := c.Jobs(t.Context(), JobQuery{}); !errors.Is(err, ErrNoToken) || check.CodeOf(err) != Denied {
 		t.Errorf("%v, want that a token is required", err)
 	}
 	if _, err := connect(t, server.Config.Handler).Jobs(t.Context(), JobQuery{}); errors.Is(err, ErrNoToken) ||
-		orrery.CodeOf(err) != Denied {
+		check.CodeOf(err) != Denied {
 		t.Errorf("%v, want that the token is denied", err)
 	}
 }
@@ -250,13 +250,13 @@ func TestFollowResumes(t *testing.T) {
 	}
 	if _, err := connect(t, r).Follow(
 		context.Background(), "a", "7", 1, "", nil,
-	); orrery.CodeOf(err) != orrery.NotFound {
+	); check.CodeOf(err) != check.NotFound {
 		t.Errorf("%v, want the server's error", err)
 	}
 	r = &replies{all: []func(http.ResponseWriter){status(200, "")}}
 	if _, err := connectWith(t, r, 0).Follow(
 		context.Background(), "a", "7", 1, "", nil,
-	); orrery.CodeOf(err) != orrery.Unavailable {
+	); check.CodeOf(err) != check.Unavailable {
 		t.Errorf("a stream that always breaks: %v, want unavailable", err)
 	}
 }
@@ -309,10 +309,10 @@ func TestSearch(t *testing.T) {
 func TestMalformedResponse(t *testing.T) {
 	for _, text := range []string{"", `{"name":`} {
 		c := connect(t, &replies{all: []func(http.ResponseWriter){status(200, text)}})
-		if _, err := c.Job(t.Context(), "a"); orrery.CodeOf(err) != orrery.Unavailable {
+		if _, err := c.Job(t.Context(), "a"); check.CodeOf(err) != check.Unavailable {
 			t.Errorf("a read that is answered %q: %v", text, err)
 		}
-		if _, err := c.Toggle(t.Context(), "a"); orrery.CodeOf(err) != orrery.Unknown {
+		if _, err := c.Toggle(t.Context(), "a"); check.CodeOf(err) != check.Unknown {
 			t.Errorf("a write that is answered %q: %v", text, err)
 		}
 	}
@@ -321,7 +321,7 @@ func TestMalformedResponse(t *testing.T) {
 	if id, err := c.Run(t.Context(), "a"); id != "7" || err != nil {
 		t.Errorf("%q, %v", id, err)
 	}
-	if _, err := c.Run(t.Context(), "a"); orrery.CodeOf(err) != orrery.Internal {
+	if _, err := c.Run(t.Context(), "a"); check.CodeOf(err) != check.Internal {
 		t.Errorf("an execution without a number: %v", err)
 	}
 }

@@ -12,9 +12,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	public "github.com/orrery-scheduler/orrery/cmd/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // Follow passes the output of an attempt to each until the attempt ends. attempt counts from 1. after is a
@@ -58,8 +58,8 @@ func (c *Client) Digests(ctx context.Context, job string, each func(api.Digest) 
 			d = api.Digest{}
 			err = json.Unmarshal([]byte(e.Data), &d)
 		case "event":
-			err = orrery.Errorf(
-				orrery.Unavailable,
+			err = check.Errorf(
+				check.Unavailable,
 				"this server runs an older release that cannot stream changes: use an upgraded server",
 			)
 		}
@@ -165,7 +165,7 @@ func readRecords(response *http.Response, id string, each func(api.OutputEvent) 
 			return nil
 		}
 		if err != nil {
-			return orrery.Errorf(orrery.Unavailable, "read the output of execution %s: %v", id, err)
+			return check.Errorf(check.Unavailable, "read the output of execution %s: %v", id, err)
 		}
 	}
 }
@@ -185,7 +185,7 @@ func (c *Client) LastLines(ctx context.Context, job, id string, attempt, lines i
 	}
 	text, err := io.ReadAll(io.LimitReader(response.Body, maxTail))
 	if err != nil {
-		return 0, orrery.Errorf(orrery.Unavailable, "read the output of execution %s: %v", id, err)
+		return 0, check.Errorf(check.Unavailable, "read the output of execution %s: %v", id, err)
 	}
 	begin := len(text)
 	for end := bytes.TrimSuffix(text, []byte("\n")); lines > 0 && begin > 0; lines-- {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // serving serves a text, with support for ranges.
@@ -56,7 +56,7 @@ func TestRecords(t *testing.T) {
 		handler http.Handler
 		from    int64
 		want    string
-		code    orrery.Code
+		code    check.Code
 	}{
 		"records": {
 			records("{\"stream\":\"stderr\",\"data\":\"one\"}\n{\"stream\":\"stdout\",\"data\":\"two\"}\n"),
@@ -65,7 +65,7 @@ func TestRecords(t *testing.T) {
 			"",
 		},
 		"half a record": {
-			records("{\"stream\":\"stderr\",\"data\":\"one\"}\n{\"str"), 0, "stderr one ", orrery.Unavailable,
+			records("{\"stream\":\"stderr\",\"data\":\"one\"}\n{\"str"), 0, "stderr one ", check.Unavailable,
 		},
 		"a text":  {serving("one"), 0, "stdout one ", ""},
 		"its end": {serving("one"), 2, "stdout e ", ""},
@@ -76,7 +76,7 @@ func TestRecords(t *testing.T) {
 			got += fmt.Sprintf("%s %s ", o.Stream, o.Bytes())
 			return nil
 		})
-		if got != c.want || orrery.CodeOf(err) != c.code {
+		if got != c.want || check.CodeOf(err) != c.code {
 			t.Errorf("%s: %q, %v; want %q", name, got, err, c.want)
 		}
 	}
@@ -103,7 +103,7 @@ func TestDigests(t *testing.T) {
 	for name, c := range map[string]struct {
 		all  []func(http.ResponseWriter)
 		want []api.Digest
-		code orrery.Code
+		code check.Code
 	}{
 		"after a break": {
 			[]func(http.ResponseWriter){
@@ -112,22 +112,22 @@ func TestDigests(t *testing.T) {
 				status(200, "event: error\ndata: {\"code\":\"not_found\"}\n\n"),
 			},
 			[]api.Digest{{More: true, Cluster: true}, {Jobs: []string{"a"}}, {Jobs: []string{"a"}}},
-			orrery.NotFound,
+			check.NotFound,
 		},
 		"an older server": {
-			[]func(http.ResponseWriter){status(200, "event: event\ndata: {}\n\n")}, nil, orrery.Unavailable,
+			[]func(http.ResponseWriter){status(200, "event: event\ndata: {}\n\n")}, nil, check.Unavailable,
 		},
-		"nobody":        {[]func(http.ResponseWriter){status(404, "no such job")}, nil, orrery.NotFound},
-		"nothing comes": {[]func(http.ResponseWriter){status(200, "")}, nil, orrery.Unavailable},
+		"nobody":        {[]func(http.ResponseWriter){status(404, "no such job")}, nil, check.NotFound},
+		"nothing comes": {[]func(http.ResponseWriter){status(200, "")}, nil, check.Unavailable},
 		"nonsense": {
-			[]func(http.ResponseWriter){status(200, "event: digest\ndata: x\n\n")}, nil, orrery.Internal,
+			[]func(http.ResponseWriter){status(200, "event: digest\ndata: x\n\n")}, nil, check.Internal,
 		},
 	} {
 		var got []api.Digest
 		r := &replies{all: c.all}
 		err := connectWith(t, r, time.Duration(len(c.all)-1)*time.Minute).
 			Digests(t.Context(), "a", func(d api.Digest) error { got = append(got, d); return nil })
-		if diff := cmp.Diff(c.want, got); diff != "" || orrery.CodeOf(err) != c.code {
+		if diff := cmp.Diff(c.want, got); diff != "" || check.CodeOf(err) != c.code {
 			t.Errorf("%s: %v (-want +got):\n%s", name, err, diff)
 		}
 		if query := r.seen[0].URL.RawQuery; query != "digest=true&job=a" {

@@ -9,19 +9,20 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/connect"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/lookup"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // CommonFlags registers completions in the whole tree for the flags that mean the same in every command, such as --job
 // and --scope. A completion that a command has registered itself takes precedence.
 func CommonFlags(root *cobra.Command) {
-	reasons := output.FormatEach(orrery.Reasons, func(r orrery.Reason) string { return string(r) })
+	reasons := output.FormatEach(execution.Reasons, func(r execution.Reason) string { return string(r) })
 	byFlag := map[string]cobra.CompletionFunc{
 		"cause":  List(command.CompleteWords(command.EnumOf[api.Execution]("Cause")...)),
 		"job":    Names(lookup.JobNames),
@@ -122,7 +123,7 @@ func completeParams(cmd *cobra.Command, args []string, typed string) ([]string, 
 // execution, and returns the parameters of that execution's job.
 func paramsOf(ctx context.Context, c *client.Client, name string) (map[string]api.Param, error) {
 	job, err := c.Job(ctx, name)
-	if orrery.CodeOf(err) == orrery.NotFound {
+	if check.CodeOf(err) == check.NotFound {
 		if why, unknown := lookup.ExplainExecution(ctx, c, []string{name}); unknown == nil {
 			job, err = c.Job(ctx, why.JobName)
 		}

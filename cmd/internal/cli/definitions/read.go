@@ -8,12 +8,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/filearg"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // Set holds the definitions that were read from files, each with its position in its file.
@@ -75,7 +76,7 @@ func Read(stdin io.Reader, paths []string) (all Set, err error) {
 			if d.Named != nil {
 				key = d.Kind()
 			}
-			d.Errors = append(d.Errors, orrery.Invalidf("%s: already defined in %s", key, before))
+			d.Errors = append(d.Errors, check.Invalidf("%s: already defined in %s", key, before))
 			continue
 		}
 		seen[label(d)] = d.Where
@@ -136,7 +137,7 @@ func (all Set) declaration(scope string, prune, allowEmpty bool) (api.Declaratio
 		PruneScope: prune && scope != "",
 	}
 	if slices.ContainsFunc(all.each(), func(d *definition.Definition) bool { return d.Errors != nil }) {
-		_, err := Validate(all, orrery.ClusterConfig{})
+		_, err := Validate(all, job.ClusterConfig{})
 		return d, err
 	}
 	if prune && !allowEmpty && (len(all.empty) > 0 || len(all.Jobs) == 0) {
@@ -152,8 +153,8 @@ func (all Set) declaration(scope string, prune, allowEmpty bool) (api.Declaratio
 // Validate checks the definitions without a cluster, as if the cluster had the settings cfg. Calendars in the files
 // replace calendars of the same name in cfg. It returns the jobs in the order of all.Jobs, or one error with the code
 // Invalid and a line for each mistake.
-func Validate(all Set, cfg orrery.ClusterConfig) ([]orrery.Job, error) {
-	var jobs []orrery.Job
+func Validate(all Set, cfg job.ClusterConfig) ([]job.Job, error) {
+	var jobs []job.Job
 	var problems []string
 	cfg = api.WithNamed(cfg, all.Named())
 	for _, d := range all.each() {
@@ -174,7 +175,7 @@ func Validate(all Set, cfg orrery.ClusterConfig) ([]orrery.Job, error) {
 		}
 	}
 	if problems != nil {
-		return nil, orrery.Invalidf("%s", strings.Join(problems, "\n"))
+		return nil, check.Invalidf("%s", strings.Join(problems, "\n"))
 	}
 	return jobs, nil
 }
@@ -201,7 +202,7 @@ func (all Set) WithPositions(err error) error {
 	for i, line := range lines {
 		lines[i] = cmp.Or(located[line], line)
 	}
-	return orrery.Errorf(orrery.CodeOf(err), "%s", strings.Join(lines, "\n"))
+	return check.Errorf(check.CodeOf(err), "%s", strings.Join(lines, "\n"))
 }
 
 // validationPhrase begins the API's error for invalid definitions. The wording is Dkron's, and all releases of Orrery

@@ -14,10 +14,10 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // An export applies unchanged, in both formats and with Windows encodings.
@@ -100,7 +100,7 @@ func draw(t *rapid.T, v reflect.Value, name string) {
 		))
 		return
 	case *api.Each:
-		shards := rapid.IntRange(1, orrery.MaxItems).Draw(t, name)
+		shards := rapid.IntRange(1, job.MaxItems).Draw(t, name)
 		*value = rapid.SampledFrom([]api.Each{
 			{Shards: shards},
 			{Name: "n", Shards: shards},
@@ -116,7 +116,7 @@ func draw(t *rapid.T, v reflect.Value, name string) {
 		return
 	case *api.CountOrDefault:
 		// An explicit 0, or any number.
-		*value = api.CountOrDefault(rapid.OneOf(rapid.Just(orrery.NoHistory), rapid.IntRange(0, 1<<31-1)).Draw(t, name))
+		*value = api.CountOrDefault(rapid.OneOf(rapid.Just(job.NoHistory), rapid.IntRange(0, 1<<31-1)).Draw(t, name))
 		return
 	}
 	switch v.Kind() {

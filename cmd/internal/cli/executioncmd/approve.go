@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/await"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
@@ -23,6 +22,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/prompt"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 func approveCommand() *cobra.Command {
@@ -124,10 +125,10 @@ func (a *approvalAnswer) find(ctx context.Context, c *client.Client, names []str
 	case err != nil:
 		return nil, err
 	case len(asking) == 0:
-		return nil, orrery.Errorf(orrery.NotFound,
+		return nil, check.Errorf(check.NotFound,
 			"no execution of job %q waits for an approval; see orrery execution why %[1]s", names[0])
 	case len(asking) > 1 && !a.all:
-		return nil, orrery.Invalidf("executions %s wait for an approval: expected one of these IDs, or --all",
+		return nil, check.Invalidf("executions %s wait for an approval: expected one of these IDs, or --all",
 			listIDs(asking))
 	}
 	return asking, nil
@@ -145,10 +146,10 @@ func findAsking(ctx context.Context, c *client.Client, names []string) (api.Exec
 	case err != nil, x.AwaitsApproval():
 		return x, err
 	case x.Approval != nil && !x.Approval.At.IsZero():
-		return x, orrery.Errorf(orrery.Conflict, "execution %s was already %s by %s",
+		return x, check.Errorf(check.Conflict, "execution %s was already %s by %s",
 			id, x.Approval.State, cmp.Or(x.Approval.By, api.Anonymous))
 	}
-	return x, orrery.Errorf(orrery.Conflict,
+	return x, check.Errorf(check.Conflict,
 		"execution %s does not wait for an approval; see orrery execution why %[1]s", id)
 }
 
@@ -181,7 +182,7 @@ func printQuestions(cmd *cobra.Command, c *client.Client, asking []api.Execution
 		}
 	}
 	fmt.Fprint(cmd.ErrOrStderr(), text.String())
-	if strings.Contains(text.String(), orrery.Redacted) {
+	if strings.Contains(text.String(), option.Redacted) {
 		fmt.Fprintln(cmd.ErrOrStderr(),
 			"values that may be secret are hidden; the command's arguments are shown only to users who may approve "+
 				"the execution")
@@ -197,7 +198,7 @@ func questionWithDetails(ctx context.Context, c *client.Client, x api.Execution)
 		return x, err
 	}
 	if !parts[0].AwaitsApproval() || parts[0].Approval.Digest != x.Approval.Digest {
-		return x, orrery.Errorf(orrery.Conflict, "execution %s has changed just now; review it again", x.ID)
+		return x, check.Errorf(check.Conflict, "execution %s has changed just now; review it again", x.ID)
 	}
 	return parts[0], nil
 }

@@ -7,12 +7,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 func cancelCommand() *cobra.Command {
@@ -64,7 +64,7 @@ func cancelAll(cmd *cobra.Command, c *client.Client, job string) error {
 	}
 	for _, id := range ids {
 		err := c.Cancel(cmd.Context(), job, id)
-		if code := orrery.CodeOf(err); code == orrery.NotFound || code == orrery.Conflict {
+		if code := check.CodeOf(err); code == check.NotFound || code == check.Conflict {
 			continue // it has ended meanwhile
 		}
 		if err := output.PrintOnSuccess(cmd, err, "execution "+id+" is being cancelled"); err != nil {

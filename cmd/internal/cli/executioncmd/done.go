@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/await"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
@@ -15,6 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/prompt"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 func doneCommand() *cobra.Command {
@@ -61,7 +61,7 @@ type doneFlags struct {
 // find resolves the arguments of `execution done`. JOB alone means the job's only execution whose work is undone, or
 // with --item, the execution that has left the first named item undone.
 func (d *doneFlags) find(ctx context.Context, c *client.Client, names []string) (job, id string, err error) {
-	_, invalidDate := orrery.ParseDate(d.date)
+	_, invalidDate := schedule.ParseDate(d.date)
 	switch {
 	case d.date != "" && invalidDate != nil:
 		return "", "", exit.Usagef("--date: %v", invalidDate)

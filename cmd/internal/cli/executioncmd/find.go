@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
@@ -14,6 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/connect"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/lookup"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // executionFinder resolves a command's arguments to an execution.
@@ -94,7 +94,7 @@ func byIDOrLatest(ctx context.Context, c *client.Client, names []string) (job, i
 func latestID(ctx context.Context, c *client.Client, job string) (string, error) {
 	latest, err := c.Executions(ctx, client.ExecutionQuery{Job: job, NoSkips: true, Limit: 1})
 	if err == nil && len(latest) == 0 {
-		err = orrery.Errorf(orrery.NotFound, "job %q has no executions", job)
+		err = check.Errorf(check.NotFound, "job %q has no executions", job)
 	}
 	if err != nil {
 		return "", err

@@ -7,10 +7,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 )
 
@@ -24,12 +24,12 @@ func onlyID(job, condition string, ids []string) (string, error) {
 	ids = slices.Compact(slices.SortedFunc(slices.Values(ids), byNumber))
 	switch len(ids) {
 	case 0:
-		return "", orrery.Errorf(orrery.NotFound, "job %q has no execution %s; see orrery job history %[1]s",
+		return "", check.Errorf(check.NotFound, "job %q has no execution %s; see orrery job history %[1]s",
 			job, condition)
 	case 1:
 		return ids[0], nil
 	}
-	return "", orrery.Invalidf("executions %s are %s: expected one of these IDs; see orrery job history %s",
+	return "", check.Invalidf("executions %s are %s: expected one of these IDs; see orrery job history %s",
 		api.ListNames(ids), condition, job)
 }
 
@@ -55,8 +55,8 @@ func byIDOrOpen(ctx context.Context, c *client.Client, names []string) (job, id 
 		return byID(ctx, c, names)
 	}
 	id, err = findOpen(ctx, c, names[0], "waiting or running", func(api.Execution) bool { return true })
-	if orrery.CodeOf(err) == orrery.Invalid {
-		err = orrery.Invalidf("%v, or cancel them all with --all", err)
+	if check.CodeOf(err) == check.Invalid {
+		err = check.Invalidf("%v, or cancel them all with --all", err)
 	}
 	return names[0], id, err
 }
@@ -88,7 +88,7 @@ func findUndone(ctx context.Context, c *client.Client, job, date string) (id str
 		repairs := a.Cure.Action == api.CureRetry || a.Cure.Action == api.CureDone
 		switch {
 		case a.Job == job && a.Bookings > 0: // an entry about bookings does not name their executions
-			return "", orrery.Invalidf("job %q has bookings that have not succeeded: expected the ID of an execution; "+
+			return "", check.Invalidf("job %q has bookings that have not succeeded: expected the ID of an execution; "+
 				"see orrery job history %[1]s", job)
 		case a.Cure.Job == job && repairs:
 			dates[a.Cure.Execution] = cmp.Or(dates[a.Cure.Execution], ownDate)
@@ -103,7 +103,7 @@ func findUndone(ctx context.Context, c *client.Client, job, date string) (id str
 		}
 	}
 	id, err = onlyUndone(job, date, dates)
-	if orrery.CodeOf(err) == orrery.NotFound {
+	if check.CodeOf(err) == check.NotFound {
 		return "", cmp.Or(checkNoRetryWaits(ctx, c, job), err)
 	}
 	return id, err
@@ -116,7 +116,7 @@ func checkNoRetryWaits(ctx context.Context, c *client.Client, job string) error 
 	if len(waiting) == 0 {
 		return err
 	}
-	return orrery.Errorf(orrery.NotFound,
+	return check.Errorf(check.NotFound,
 		"%s has not ended, and waits for an automatic retry; to repair it yourself, run orrery execution cancel %d, "+
 			"and then retry that execution or mark it as done",
 		nameExecution(fmt.Sprint(waiting[0].Group), waiting[0]), waiting[0].Group)
@@ -135,7 +135,7 @@ func onlyUndone(job, date string, dates map[string]string) (string, error) {
 	}
 	slices.SortStableFunc(ids, func(a, b string) int { return cmp.Compare(dates[a], dates[b]) })
 	dated := output.FormatEach(ids, func(id string) string { return id + " (" + cmp.Or(dates[id], "no date") + ")" })
-	return "", orrery.Invalidf("executions %s are in need of repair: expected one of these IDs, or --date; "+
+	return "", check.Invalidf("executions %s are in need of repair: expected one of these IDs, or --date; "+
 		"see orrery job attention %s", api.ListNames(dated), job)
 }
 

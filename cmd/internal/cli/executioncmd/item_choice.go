@@ -10,12 +10,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/await"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/prompt"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/items"
 )
 
@@ -40,7 +40,7 @@ func findUndoneItem(ctx context.Context, c *client.Client, job, item string) (id
 	case len(ids) == 0: // the caller's request will get the member's explanation of what is wrong
 		return latestID(ctx, c, job)
 	case len(ids) > 1:
-		return "", orrery.Invalidf("in executions %s, the item %q has not succeeded: expected one of these IDs; "+
+		return "", check.Invalidf("in executions %s, the item %q has not succeeded: expected one of these IDs; "+
 			"to retry the item in all of them, run orrery execution retry %s --item NAME",
 			api.ListNames(ids), item, strings.Join(ids, " "))
 	}
@@ -60,7 +60,7 @@ func executionsLacking(ctx context.Context, c *client.Client, job, item string) 
 			continue
 		}
 		ended, err := c.Items(ctx, a.Execution, "failed,lost,cancelled,skipped")
-		if err != nil && orrery.CodeOf(err) != orrery.NotFound {
+		if err != nil && check.CodeOf(err) != check.NotFound {
 			return nil, err
 		}
 		if slices.ContainsFunc(ended, isUndone) {
@@ -86,7 +86,7 @@ func (r *retryFlags) retryUndoneItems(cmd *cobra.Command, c *client.Client, jobs
 		}
 	}
 	if len(undone) == 0 && len(jobs) > 0 {
-		return orrery.Errorf(orrery.Conflict, "nothing was retried; see orrery job attention")
+		return check.Errorf(check.Conflict, "nothing was retried; see orrery job attention")
 	}
 	byAge := func(a, b string) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) }
 	ids := slices.SortedFunc(maps.Keys(undone), byAge)
@@ -113,9 +113,9 @@ func byOpenItem(chosen *[]string) executionFinder {
 		case err != nil:
 			return "", "", err
 		case len(open) == 0:
-			return "", "", orrery.Errorf(orrery.NotFound, "job %q has no items in progress", names[0])
+			return "", "", check.Errorf(check.NotFound, "job %q has no items in progress", names[0])
 		case len(open) > 1:
-			return "", "", orrery.Invalidf("executions %s are in progress: expected one of these IDs", listIDs(open))
+			return "", "", check.Invalidf("executions %s are in progress: expected one of these IDs", listIDs(open))
 		}
 		return names[0], open[0].ID, nil
 	}

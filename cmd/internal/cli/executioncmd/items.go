@@ -9,12 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/complete"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/items"
 )
 
@@ -157,7 +157,7 @@ func findItem(ctx context.Context, c *client.Client, id, name string) (string, e
 		return "", err
 	}
 	if len(items) == 0 || items[0].Item == "" {
-		return "", orrery.Errorf(orrery.NotFound, "execution %s has no items", id)
+		return "", check.Errorf(check.NotFound, "execution %s has no items", id)
 	}
 	var names []string
 	for _, x := range items {
@@ -173,10 +173,10 @@ func findItem(ctx context.Context, c *client.Client, id, name string) (string, e
 	if repaired := items[0].Repairs; repaired != "" && items[0].Index == nil {
 		// An older member lists only the items that the retry has run again.
 		advice = "it has only the items that did not succeed in execution " + repaired
-	} else if near := orrery.Nearest(name, names); near != "" {
+	} else if near := check.Nearest(name, names); near != "" {
 		advice = "did you mean " + near + "?"
 	}
-	return "", orrery.Errorf(orrery.NotFound, "execution %s has no item %q; %s", id, name, advice)
+	return "", check.Errorf(check.NotFound, "execution %s has no item %q; %s", id, name, advice)
 }
 
 // hasItems reports whether the execution id has items. It returns false if the execution cannot be read, and leaves

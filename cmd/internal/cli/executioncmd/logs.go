@@ -8,13 +8,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/await"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/lookup"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 func logsCommand() *cobra.Command {
@@ -51,7 +51,7 @@ const unknownJob = "-"
 // the archive may still have the output. The job is then [unknownJob].
 func byOutput(ctx context.Context, c *client.Client, names []string) (job, id string, err error) {
 	job, id, err = byIDOrLatest(ctx, c, names)
-	if orrery.CodeOf(err) == orrery.NotFound && !namesOnlyJob(names) {
+	if check.CodeOf(err) == check.NotFound && !namesOnlyJob(names) {
 		return unknownJob, id, nil
 	}
 	return job, id, err
@@ -72,7 +72,7 @@ func printEvent(cmd *cobra.Command, o api.OutputEvent) error {
 func showOutput(cmd *cobra.Command, c *client.Client, job, id string, attempt int) error {
 	ctx := cmd.Context()
 	err := c.Output(ctx, job, id, attempt, cmd.OutOrStdout())
-	if orrery.CodeOf(err) != orrery.Invalid || !hasItems(ctx, c, job, id) {
+	if check.CodeOf(err) != check.Invalid || !hasItems(ctx, c, job, id) {
 		return err
 	}
 	items, err := c.Items(ctx, id, "")
@@ -81,7 +81,7 @@ func showOutput(cmd *cobra.Command, c *client.Client, job, id string, attempt in
 	}
 	items = slices.DeleteFunc(items, func(x api.Execution) bool { return x.Attempt < max(1, attempt) })
 	if len(items) == 0 && attempt > 0 {
-		return orrery.Invalidf("--attempt %d: no item has had that many attempts; see orrery execution items %s",
+		return check.Invalidf("--attempt %d: no item has had that many attempts; see orrery execution items %s",
 			attempt, id)
 	}
 	slices.SortFunc(items, lookup.CompareIDs)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/await"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
@@ -22,6 +21,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/prompt"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/verbs"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // retryFlags has the flags that job retry and execution retry share.
@@ -144,8 +144,8 @@ func (r *retryFlags) retryJobs(cmd *cobra.Command, c *client.Client, jobs []stri
 		}
 		hasOtherCure := warnOfProblems(cmd, problems, job)
 		failure, err := latestFailure(ctx, c, job)
-		if hasOtherCure && orrery.CodeOf(err) == orrery.NotFound && describe.CountHeldBookings(ctx, c, job) == 0 {
-			return nil, orrery.Errorf(orrery.NotFound, "job %q has no failed execution to retry: "+
+		if hasOtherCure && check.CodeOf(err) == check.NotFound && describe.CountHeldBookings(ctx, c, job) == 0 {
+			return nil, check.Errorf(check.NotFound, "job %q has no failed execution to retry: "+
 				"follow the advice in the warning above", job)
 		}
 		if err != nil {
@@ -187,7 +187,7 @@ func checkClusterDecides(ctx context.Context, c *client.Client, failure api.Exec
 	if err := cmp.Or(errSelf, errLeader); err != nil || !isOld {
 		return err
 	}
-	return orrery.Errorf(orrery.Conflict,
+	return check.Errorf(check.Conflict,
 		"job %q has nothing to retry; to run its latest failure anyway, use orrery execution retry %d",
 		failure.JobName, failure.Group)
 }
@@ -205,11 +205,11 @@ func latestFailure(ctx context.Context, c *client.Client, job string) (api.Execu
 		return api.Execution{}, err
 	}
 	if held := describe.CountHeldBookings(ctx, c, job); held > 0 {
-		return api.Execution{}, orrery.Errorf(orrery.NotFound,
+		return api.Execution{}, check.Errorf(check.NotFound,
 			"job %q has no failed execution, but has %s on hold after a restore: see %s",
 			job, printer.Plural(held, "booking"), describe.ListHeldCommand(job))
 	}
-	return api.Execution{}, orrery.Errorf(orrery.NotFound, "job %q has no failed execution; to retry one that was skipped or cancelled, use orrery execution retry ID, or start a new one with orrery job run %[1]s",
+	return api.Execution{}, check.Errorf(check.NotFound, "job %q has no failed execution; to retry one that was skipped or cancelled, use orrery execution retry ID, or start a new one with orrery job run %[1]s",
 		job)
 }
 
@@ -241,7 +241,7 @@ func (r *retryFlags) retryUndone(cmd *cobra.Command, c *client.Client, jobs []st
 		}
 	}
 	if len(ids) == 0 && len(jobs) > 0 {
-		return orrery.Errorf(orrery.Conflict, "nothing was retried; see orrery job attention")
+		return check.Errorf(check.Conflict, "nothing was retried; see orrery job attention")
 	}
 	return await.RetryEach(cmd, c, ids, r.wait, func(id string) ([]api.Execution, error) {
 		parts, err := r.finish(cmd, c, id)

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 func TestPeopleSeeThePositionOfAnItemAndScriptsItsID(t *testing.T) {
@@ -20,7 +20,7 @@ func TestPeopleSeeThePositionOfAnItemAndScriptsItsID(t *testing.T) {
 }
 
 func TestAQuestionShowsTheArgumentsThatTheJobHides(t *testing.T) {
-	job := orrery.Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "pay ACME-4711"}}
+	job := job.Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "pay ACME-4711"}}
 	x := api.Execution{Approval: &api.Approval{ExecutorConfig: job.ExecutorConfig}}
 	versions := []api.Version{{Job: api.FromDomain(job.ForReaders())}}
 	if got := fmt.Sprintf("%s", definitionOf(x, versions)); !strings.Contains(got, "pay ACME-4711") {

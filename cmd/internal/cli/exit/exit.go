@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // The exit codes of orrery. Scripts rely on them, so their meanings never change.
@@ -51,7 +51,7 @@ func Usagef(format string, args ...any) error {
 }
 
 // Report prints the message of err to stderr, unless the message is empty, and returns the exit code. That is [OK] for
-// nil, and the chosen code for an error from this package. For other errors it follows from their [orrery.Code], with
+// nil, and the chosen code for an error from this package. For other errors it follows from their [check.Code], with
 // [Failed] as the fallback.
 func Report(err error, stderr io.Writer) int {
 	if err == nil {
@@ -63,10 +63,10 @@ func Report(err error, stderr io.Writer) int {
 	if own, ok := errors.AsType[codedError](err); ok {
 		return own.code
 	}
-	return cmp.Or(byErrorCode[orrery.CodeOf(err)], Failed)
+	return cmp.Or(byErrorCode[check.CodeOf(err)], Failed)
 }
 
-var byErrorCode = map[orrery.Code]int{
-	orrery.Invalid: Usage, orrery.NotFound: NotFound, client.Denied: Denied, orrery.Conflict: Conflict,
-	orrery.Unavailable: Unavailable, orrery.Unknown: Unknown,
+var byErrorCode = map[check.Code]int{
+	check.Invalid: Usage, check.NotFound: NotFound, client.Denied: Denied, check.Conflict: Conflict,
+	check.Unavailable: Unavailable, check.Unknown: Unknown,
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage"
 	"github.com/orrery-scheduler/orrery/internal/check"
@@ -99,7 +98,7 @@ func nearest(parent *cobra.Command, word string) *cobra.Command {
 		}
 		names = append(names, cmd.Name())
 	}
-	return child(parent, orrery.Nearest(word, names))
+	return child(parent, check.Nearest(word, names))
 }
 
 // term matches a word that is worth a search, and can be pasted into any shell.

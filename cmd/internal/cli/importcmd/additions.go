@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // keepAdditions merges each imported job with the cluster's job of the same name, and prints which fields are kept or
@@ -58,27 +58,27 @@ type addition struct {
 // express. ownedFields names the fields that the format can express. An addition is dropped if it would make the job
 // invalid, such as retries in a job that now has the executor "elsewhere". The notes tell the user which additions are
 // kept and which are lost.
-func withAdditions(job, stored api.Job, ownedFields []string) (_ api.Job, notes []string) {
+func withAdditions(def, stored api.Job, ownedFields []string) (_ api.Job, notes []string) {
 	if stored.Overlap != "" {
 		// The stored overlap policy, such as queue or replace, is more specific than Dkron's field concurrency.
-		job.Concurrency = ""
+		def.Concurrency = ""
 	}
-	all, whole := additions(job, stored, ownedFields), job
+	all, whole := additions(def, stored, ownedFields), def
 	for _, a := range all {
 		whole = a.addTo(whole)
 	}
-	problem := func(j api.Job) error { _, err := j.ToDomain(orrery.ClusterConfig{}); return err }
+	problem := func(j api.Job) error { _, err := j.ToDomain(job.ClusterConfig{}); return err }
 	// If the imported or the stored job is invalid even before the merge, its validity may depend on the cluster's
 	// settings, which are not known here. Keep all additions then, and let the cluster decide.
-	fits := problem(whole) == nil || problem(job) != nil || problem(stored) != nil
+	fits := problem(whole) == nil || problem(def) != nil || problem(stored) != nil
 	var kept []string
 	for _, a := range all {
-		longer := a.addTo(job)
+		longer := a.addTo(def)
 		if err := problem(longer); !fits && err != nil {
 			notes = append(notes, fmt.Sprintf("loses its setting %s: %v", a.name, err))
 			continue
 		}
-		job = longer
+		def = longer
 		if a.name != "metadata."+api.OriginKey { // no person has added it
 			kept = append(kept, a.name)
 		}
@@ -86,7 +86,7 @@ func withAdditions(job, stored api.Job, ownedFields []string) (_ api.Job, notes 
 	if kept != nil {
 		notes = append(notes, "keeps these settings from the cluster: "+strings.Join(kept, ", "))
 	}
-	return job, notes
+	return def, notes
 }
 
 func additions(job, stored api.Job, ownedFields []string) (all []addition) {

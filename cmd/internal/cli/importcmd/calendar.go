@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition/holidays"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
@@ -17,6 +16,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/filearg"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // CalendarCommand returns `orrery calendar import`, which converts files of holidays to one calendar.
@@ -41,7 +42,7 @@ func CalendarCommand() *cobra.Command {
 			}
 			files = append(files, holidays.File{Name: filearg.Name(path), Data: data})
 		}
-		o.Today = orrery.DateOf(time.Now(), time.UTC)
+		o.Today = schedule.DateOf(time.Now(), time.UTC)
 		calendar, notes, err := holidays.Read(files, o)
 		if err != nil {
 			return &conversion{notes: notes}, err
@@ -60,7 +61,7 @@ func CalendarCommand() *cobra.Command {
 			notes: notes,
 			apply: func(cmd *cobra.Command, c *client.Client, _ []api.Job) error {
 				stored, err := c.Named(cmd.Context(), api.KindCalendar, calendar.Name)
-				if err != nil && orrery.CodeOf(err) != orrery.NotFound {
+				if err != nil && check.CodeOf(err) != check.NotFound {
 					return err
 				}
 				named[0].Scope, named[0].Description = stored.Definition.Scope, cmp.Or(

@@ -15,7 +15,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition/crontab"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
@@ -25,6 +24,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/filearg"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // crontabFields lists the fields of a job that a line of a crontab can express. See [conversion.ownedFields].
@@ -142,7 +143,7 @@ func readCrontabs(stdin io.Reader, paths []string, o crontabOptions, stored func
 	names := output.FormatEach(found.jobs, func(j api.Job) string { return j.Name })
 	for _, name := range o.only {
 		if !slices.Contains(names, name) {
-			return nil, orrery.Errorf(orrery.NotFound, "--job %s: no such job: expected one of %s",
+			return nil, check.Errorf(check.NotFound, "--job %s: no such job: expected one of %s",
 				name, joinFirst(distinct(names)))
 		}
 	}
@@ -185,7 +186,7 @@ func (conv *conversion) parseCrontabs(stdin io.Reader, paths []string, o *cronta
 	if o.userColumn != "" && o.userColumn != "yes" && o.userColumn != "no" {
 		return nil, exit.Usagef("--user-column %q: expected yes or no", o.userColumn)
 	}
-	if _, err := orrery.MailAddresses(o.mailTo); err != nil {
+	if _, err := job.MailAddresses(o.mailTo); err != nil {
 		return nil, exit.Usagef("--mail-to %v", err)
 	}
 	if o.zone == "" {

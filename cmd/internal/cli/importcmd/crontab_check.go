@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
@@ -20,6 +19,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // comparedDueTimes is how many of the next due times a line and its job must share: for an hourly job, more than a year.
@@ -86,8 +88,8 @@ func checkCrontabs(cmd *cobra.Command, c *client.Client, paths []string, o cront
 type inspector struct {
 	client  *client.Client
 	matcher *matcher
-	members []orrery.Candidate // that are alive
-	own     orrery.Candidate   // on the machine of the crontabs
+	members []placement.Candidate // that are alive
+	own     placement.Candidate   // on the machine of the crontabs
 }
 
 // findMember finds the member on a machine: by its name, or else by an address of this machine.
@@ -103,7 +105,7 @@ func (in *inspector) findMember(ctx context.Context, machine string) error {
 	}
 	alive := gateway.CandidatesOf(found)
 	if len(alive) != 1 {
-		return orrery.Errorf(orrery.NotFound,
+		return check.Errorf(check.NotFound,
 			"keep the crontabs: no member named %s is alive. Start its agent, or name the member with --machine",
 			machine)
 	}
@@ -118,12 +120,12 @@ func isOwnAddress(ip string) bool {
 
 // isOfAnotherMachine reports whether a job that does not remember its machine has tags that rule this one out.
 func (in *inspector) isOfAnotherMachine(j api.Job) bool {
-	job, err := j.ToDomain(orrery.ClusterConfig{})
+	def, err := j.ToDomain(job.ClusterConfig{})
 	if err != nil || j.Metadata[api.OriginKey] != "" {
 		return false
 	}
-	byTags := orrery.Job{Tags: job.Tags}.Placement(orrery.ClusterConfig{})
-	return !byTags.Suits(orrery.Candidate{Member: in.own.Member, Tags: in.own.Tags})
+	byTags := job.Job{Tags: def.Tags}.Placement(job.ClusterConfig{})
+	return !byTags.Suits(placement.Candidate{Member: in.own.Member, Tags: in.own.Tags})
 }
 
 // withoutDueTimes leaves out the keys that [compareDueTimes] judges.
@@ -144,7 +146,7 @@ func successOf(l *line) string {
 // problemOf returns why the job of a line does not replace the line, or "".
 func (in *inspector) problemOf(ctx context.Context, l *line) string {
 	s := l.match
-	job, _ := s.ToDomain(orrery.ClusterConfig{}) // the cluster has accepted it
+	job, _ := s.ToDomain(job.ClusterConfig{}) // the cluster has accepted it
 	switch {
 	case s.isWatched():
 		return "is only watched: import it without --watch"
@@ -170,13 +172,13 @@ func (in *inspector) problemOf(ctx context.Context, l *line) string {
 }
 
 // whyNotHere returns why a job would not run on the machine of its line, or not only there. Otherwise it returns "".
-func (in *inspector) whyNotHere(ctx context.Context, s *storedJob, job orrery.Job) string {
-	p := job.Placement(orrery.ClusterConfig{})
+func (in *inspector) whyNotHere(ctx context.Context, s *storedJob, j job.Job) string {
+	p := j.Placement(job.ClusterConfig{})
 	p.Uses = nil // the plan below knows which of those are the cluster's
 	if obstacle := p.Against(in.own); obstacle != "" {
 		return "cannot run here: " + in.own.Member + " " + obstacle
 	}
-	if refusal := explain.RefusalOfUser(job, in.own); refusal != "" {
+	if refusal := explain.RefusalOfUser(j, in.own); refusal != "" {
 		return "cannot run here: " + refusal
 	}
 	var others []string
@@ -188,7 +190,7 @@ func (in *inspector) whyNotHere(ctx context.Context, s *storedJob, job orrery.Jo
 	if others != nil {
 		return "may run on " + api.ListNames(others) + " instead: give it a tag that only " + in.own.Member + " has"
 	}
-	if job.Scope() == "" && len(job.Uses) == 0 {
+	if j.Scope() == "" && len(j.Uses) == 0 {
 		return ""
 	}
 	plan, _ := in.client.Plan(ctx, api.Declaration{Jobs: []api.Job{s.Job}}) // without it, scopes and resources are not checked
@@ -201,16 +203,16 @@ func (in *inspector) whyNotHere(ctx context.Context, s *storedJob, job orrery.Jo
 }
 
 // compareDueTimes returns the first difference between the due times of a line and those of a job, or "".
-func compareDueTimes(line api.Job, job orrery.Job) string {
-	if job.Days.Calendars() != nil {
+func compareDueTimes(line api.Job, j job.Job) string {
+	if j.Days.Calendars() != nil {
 		return "has days, which the line lacks"
 	}
-	converted, _ := line.ToDomain(orrery.ClusterConfig{}) // it is valid
+	converted, _ := line.ToDomain(job.ClusterConfig{}) // it is valid
 	now := time.Now()
-	wanted, _ := orrery.ParseSchedule(converted.ScheduleSpec(orrery.ClusterConfig{}, now))
-	actual, err := orrery.ParseSchedule(job.ScheduleSpec(orrery.ClusterConfig{}, now))
-	if err != nil || (wanted.Next(now).IsZero() && job.Schedule != line.Schedule) {
-		return fmt.Sprintf("has the schedule %q", job.Schedule)
+	wanted, _ := schedule.Parse(converted.ScheduleSpec(job.ClusterConfig{}, now))
+	actual, err := schedule.Parse(j.ScheduleSpec(job.ClusterConfig{}, now))
+	if err != nil || (wanted.Next(now).IsZero() && j.Schedule != line.Schedule) {
+		return fmt.Sprintf("has the schedule %q", j.Schedule)
 	}
 	at := now
 	for range comparedDueTimes {

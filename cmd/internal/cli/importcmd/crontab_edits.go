@@ -6,9 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition/crontab"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // This file decides what a second import does after edits. A line that has no job may be new, or an edited line of a job
@@ -26,7 +27,7 @@ func (m *matcher) resemblance(l *line, s *storedJob) int {
 	switch {
 	case l.isNamed:
 	case !s.recorded: // it may as well have been written by hand
-		mayBeEdit = s.Executor == orrery.ExecutorShell && (len(l.job.Tags) == 0 || maps.Equal(s.Tags, l.job.Tags)) &&
+		mayBeEdit = s.Executor == option.ExecutorShell && (len(l.job.Tags) == 0 || maps.Equal(s.Tags, l.job.Tags)) &&
 			(sameName || (sameSchedule && sameProgram))
 	case !s.isOfFiles: // the line may have moved. Whose crontab comes through stdin is only a guess
 		mayBeEdit = sameCommand && (s.origin.User == l.origin.User || (sameSchedule && isPiped(l.origin)))
@@ -78,7 +79,7 @@ func settleDoubts(lines []*line, o crontabOptions) error {
 	if more := len(questions) - maxQuestions; more > 0 {
 		questions = append(questions[:maxQuestions], fmt.Sprintf("and %d more", more))
 	}
-	return orrery.Errorf(orrery.Conflict, "nothing is applied:\n  %s\n%s", strings.Join(questions, "\n  "), advice)
+	return check.Errorf(check.Conflict, "nothing is applied:\n  %s\n%s", strings.Join(questions, "\n  "), advice)
 }
 
 // selects reports whether --job names a line's job, or is not given.
@@ -93,7 +94,7 @@ func (l *line) dropsCommand() bool {
 	if l.match == nil || l.match.isWatched() || l.match.ExecutorConfig["command"] == l.entry.Command {
 		return false
 	}
-	return l.job.Executor == orrery.ExecutorElsewhere || (l.isNamed && l.edited && l.match.Schedule != l.job.Schedule &&
+	return l.job.Executor == option.ExecutorElsewhere || (l.isNamed && l.edited && l.match.Schedule != l.job.Schedule &&
 		!crontab.HaveSameProgram(l.match.ExecutorConfig["command"], l.entry.Command))
 }
 

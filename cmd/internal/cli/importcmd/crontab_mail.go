@@ -7,22 +7,23 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // keepMail adjusts the job of a line, which replaces a stored job, so that an import does not undo a person's choice of who
 // gets which mail. isChosen says that a MAILTO or a flag has named the owner.
 func keepMail(job, stored api.Job, isChosen bool) api.Job {
-	wasMoved := stored.Executor != orrery.ExecutorElsewhere && api.OriginOf(stored.Metadata) != api.Origin{}
+	wasMoved := stored.Executor != option.ExecutorElsewhere && api.OriginOf(stored.Metadata) != api.Origin{}
 	if !isChosen && (wasMoved || stored.OwnerEmail != "") {
 		job.OwnerEmail = stored.OwnerEmail
 	}
 	if job.Notify == nil {
 		return job
 	}
-	if job.Executor == orrery.ExecutorElsewhere {
+	if job.Executor == option.ExecutorElsewhere {
 		job.Notify = cmp.Or(stored.Notify, job.Notify)
 		return job
 	}
@@ -53,10 +54,10 @@ func withoutCronMail(job api.Job) api.Job {
 // mailNotes says who gets the mail that cron has sent.
 func mailNotes(jobs []api.Job) (notes []string) {
 	var complete, users, silent []string
-	for _, job := range jobs {
-		addresses, _ := orrery.MailAddresses(job.OwnerEmail) // the job is valid
-		if addresses == nil || job.Notify == nil || !job.Notify.Output {
-			silent = append(silent, job.Name)
+	for _, j := range jobs {
+		addresses, _ := job.MailAddresses(j.OwnerEmail) // the job is valid
+		if addresses == nil || j.Notify == nil || !j.Notify.Output {
+			silent = append(silent, j.Name)
 			continue
 		}
 		for _, address := range addresses {

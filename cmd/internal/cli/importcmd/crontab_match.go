@@ -8,9 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition/crontab"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // This file finds the job that the cluster already has for each line of some crontabs. A name cannot decide that: every
@@ -66,7 +67,7 @@ type storedJob struct {
 	isOfFiles bool // it came from one of the files that are imported now, or from one that is gone from their folder
 }
 
-func (s *storedJob) isWatched() bool { return s.Executor == orrery.ExecutorElsewhere }
+func (s *storedJob) isWatched() bool { return s.Executor == option.ExecutorElsewhere }
 
 // mayShareMachine reports whether a job may have come from the machine of a line. Of a job that a former release has
 // imported, only the tags say that.
@@ -113,7 +114,7 @@ func newMatcher(jobs []api.Job, read sources) *matcher {
 		s := &storedJob{Job: job, origin: api.OriginOf(job.Metadata)}
 		s.recorded = s.origin != api.Origin{}
 		s.isOfFiles = s.recorded && read.include(s)
-		if !s.recorded && job.Executor == orrery.ExecutorShell {
+		if !s.recorded && job.Executor == option.ExecutorShell {
 			s.origin = api.Origin{User: job.ExecutorConfig["su"], Command: api.Fingerprint(job.ExecutorConfig["command"])}
 		}
 		m.all = append(m.all, s)
@@ -250,14 +251,14 @@ func (m *matcher) checkNew(l *line) error {
 	}
 	for _, s := range m.withCommandOf(l) {
 		switch {
-		case s.claimed || s.mayShareMachine(l) || s.Schedule != l.job.Schedule || s.isWatched() || l.job.Executor == orrery.ExecutorElsewhere:
+		case s.claimed || s.mayShareMachine(l) || s.Schedule != l.job.Schedule || s.isWatched() || l.job.Executor == option.ExecutorElsewhere:
 		case maps.Equal(s.Tags, l.job.Tags):
-			return orrery.Errorf(orrery.Conflict, "%s: job %s was imported from an identical line in %s, "+
+			return check.Errorf(check.Conflict, "%s: job %s was imported from an identical line in %s, "+
 				"and has the same tags, so both "+
 				"could run on one member: give each machine its own --tag. If this is that machine, add --machine %s",
 				l.where, s.Name, s.origin, s.origin.Machine)
 		case s.recorded && s.Name == l.job.Name && s.origin.Machine == l.origin.Machine:
-			return orrery.Errorf(orrery.Conflict, "%s: job %s was imported from an identical line in %s. "+
+			return check.Errorf(check.Conflict, "%s: job %s was imported from an identical line in %s. "+
 				"If this is the crontab of another "+
 				"machine, name it with --machine. To move the job, edit its tags", l.where, s.Name, s.origin)
 		}
@@ -272,7 +273,7 @@ func checkName(l *line, all []*line) error {
 	}
 	for _, other := range all {
 		if other.match == nil && other.origin.Command == l.match.origin.Command {
-			return orrery.Errorf(orrery.Conflict, "%s has %s=%s above it, but that job has the command of %s: "+
+			return check.Errorf(check.Conflict, "%s has %s=%s above it, but that job has the command of %s: "+
 				"move the variable above that line",
 				l.where, crontab.VarJob, l.match.Name, other.where)
 		}

@@ -11,7 +11,6 @@ import (
 	"github.com/kballard/go-shellquote"
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
@@ -20,7 +19,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/filearg"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
@@ -63,25 +64,25 @@ func readDkron(text []byte, zone string) (*conversion, error) {
 		found.note("unknown fields are ignored: %s", strings.Join(unknown, ", "))
 	}
 	notes := remarks{}
-	for _, job := range jobs {
-		notes.convert(&job, zone)
-		if job.Executor == orrery.ExecutorKubernetes {
+	for _, j := range jobs {
+		notes.convert(&j, zone)
+		if j.Executor == option.ExecutorKubernetes {
 			// In Dkron, the executor "kubernetes" is a plugin. Under these older rules the name still means that
 			// plugin, and not Orrery's built-in executor.
-			job.Rules = int(schedule.Rules7)
+			j.Rules = int(schedule.Rules7)
 		}
-		domain, err := job.ToDomain(orrery.ClusterConfig{Compat: orrery.CompatDkron})
+		domain, err := j.ToDomain(job.ClusterConfig{Compat: schedule.CompatDkron})
 		if err != nil {
-			found.note("job %q is skipped: %v", job.Name, err)
+			found.note("job %q is skipped: %v", j.Name, err)
 			found.skipped++
-			notes.drop(job.Name)
+			notes.drop(j.Name)
 			continue
 		}
 		if notes.compare(domain) {
-			job.Compat = orrery.CompatDkron.String()
+			j.Compat = schedule.CompatDkron.String()
 		}
 		notes.checkPlugins(domain)
-		found.jobs = append(found.jobs, job)
+		found.jobs = append(found.jobs, j)
 	}
 	notes.findCycles(found.jobs)
 	notes.addTo(found)
@@ -91,7 +92,7 @@ func readDkron(text []byte, zone string) (*conversion, error) {
 // replaceByDkronJob refuses to replace a job that was imported from something other than Dkron.
 func replaceByDkronJob(job, stored *api.Job) error {
 	if origin := api.OriginOf(stored.Metadata); origin != api.OriginOf(job.Metadata) {
-		return orrery.Errorf(orrery.Conflict, "nothing is applied: job %s was imported from %s: rename one of the two",
+		return check.Errorf(check.Conflict, "nothing is applied: job %s was imported from %s: rename one of the two",
 			job.Name, origin)
 	}
 	return nil
@@ -183,37 +184,37 @@ func (r remarks) addTo(found *conversion) {
 
 // compare notes how a job would behave differently without compat: dkron, and reports whether it would. It ignores
 // due times during DST changes, which are rare.
-func (r remarks) compare(job orrery.Job) (differs bool) {
-	job.Compat = orrery.CompatNone
-	ours := job.WithDefaults(orrery.ClusterConfig{})
-	job.Compat = orrery.CompatDkron
-	theirs := job.WithDefaults(orrery.ClusterConfig{})
+func (r remarks) compare(j job.Job) (differs bool) {
+	j.Compat = schedule.CompatNone
+	ours := j.WithDefaults(job.ClusterConfig{})
+	j.Compat = schedule.CompatDkron
+	theirs := j.WithDefaults(job.ClusterConfig{})
 	note := func(is bool, remark string) {
 		if is {
-			r.add(remark, job.Name)
+			r.add(remark, j.Name)
 			differs = true
 		}
 	}
-	command := job.ExecutorConfig["command"]
-	shell := job.Executor == orrery.ExecutorShell && theirs.ExecutorConfig["shell"] != "false"
-	note(theirs.Placement(orrery.ClusterConfig{}).Targets != ours.Placement(orrery.ClusterConfig{}).Targets, everywhere)
-	note(strings.Contains(job.Schedule, "~") && !strings.HasPrefix(job.Schedule, "@"), hashed)
+	command := j.ExecutorConfig["command"]
+	shell := j.Executor == option.ExecutorShell && theirs.ExecutorConfig["shell"] != "false"
+	note(theirs.Placement(job.ClusterConfig{}).Targets != ours.Placement(job.ClusterConfig{}).Targets, everywhere)
+	note(strings.Contains(j.Schedule, "~") && !strings.HasPrefix(j.Schedule, "@"), hashed)
 	note(
-		job.Executor == orrery.ExecutorShell && !shell && !sameArguments(command, theirs.ExecutorConfig["command"]),
+		j.Executor == option.ExecutorShell && !shell && !sameArguments(command, theirs.ExecutorConfig["command"]),
 		split,
 	)
 	note(shell && inBackground.MatchString(command), leftover)
-	note(job.Executor == orrery.ExecutorHTTP && job.ExecutorConfig["expectCode"] == "", anyStatus)
+	note(j.Executor == option.ExecutorHTTP && j.ExecutorConfig["expectCode"] == "", anyStatus)
 	note(
-		job.Executor == orrery.ExecutorHTTP && strings.EqualFold(job.ExecutorConfig["method"], http.MethodPost),
+		j.Executor == option.ExecutorHTTP && strings.EqualFold(j.ExecutorConfig["method"], http.MethodPost),
 		redirected,
 	)
-	note(job.Retry.Max > 0, retried)
-	note(job.Executor == orrery.ExecutorShell && theirs.ExecutorConfig["env"] != job.ExecutorConfig["env"], quotes)
-	_, invalid := orrery.MailAddresses(job.OwnerEmail)
+	note(j.Retry.Max > 0, retried)
+	note(j.Executor == option.ExecutorShell && theirs.ExecutorConfig["env"] != j.ExecutorConfig["env"], quotes)
+	_, invalid := job.MailAddresses(j.OwnerEmail)
 	note(invalid != nil, unmailed)
-	job.Compat = orrery.CompatNone
-	note(job.CheckOptions() != nil, ignoredOptions)
+	j.Compat = schedule.CompatNone
+	note(j.CheckOptions() != nil, ignoredOptions)
 	return differs
 }
 
@@ -223,7 +224,7 @@ var inBackground = regexp.MustCompile(`[^&>|<]&([^&>\d]|$)`)
 // sameArguments reports whether Orrery splits a command without a shell into the same arguments as Dkron. theirs is the
 // command as `compat: dkron` rewrites it.
 func sameArguments(command, theirs string) bool {
-	if _, inShell := orrery.NeedsShell(command); inShell {
+	if _, inShell := option.NeedsShell(command); inShell {
 		return false
 	}
 	ours, err := shellquote.Split(command)
@@ -232,14 +233,14 @@ func sameArguments(command, theirs string) bool {
 }
 
 // checkPlugins notes the plugins that a job needs.
-func (r remarks) checkPlugins(job orrery.Job) {
-	set, ok := orrery.ExecutorOptions(jobs.ExecutorUnder(job.Executor, job.Rules))
+func (r remarks) checkPlugins(j job.Job) {
+	set, ok := option.OfExecutor(job.ExecutorUnder(j.Executor, j.Rules))
 	if !ok || set.Later || set.Plugin {
-		r.add(executorPlugin, job.Name)
+		r.add(executorPlugin, j.Name)
 	}
-	for name := range job.Processors {
-		if set, ok := orrery.ProcessorOptions(name); !ok || set.Later {
-			r.add(processorPlugin, job.Name)
+	for name := range j.Processors {
+		if set, ok := option.OfProcessor(name); !ok || set.Later {
+			r.add(processorPlugin, j.Name)
 			break
 		}
 	}
@@ -289,7 +290,7 @@ func (r remarks) convertFields(job *api.Job) {
 			job.Schedule = strings.Join(fields, " ")
 		}
 	}
-	if schedule.IsNeverDue(orrery.ScheduleSpec{Text: job.Schedule, Compat: orrery.CompatDkron}) {
+	if schedule.IsNeverDue(schedule.Spec{Text: job.Schedule, Compat: schedule.CompatDkron}) {
 		job.Schedule = "@manually"
 		r.add(neverDue, job.Name)
 	}
@@ -332,9 +333,9 @@ func (r remarks) findCycles(jobs []api.Job) {
 			parents[job.Name] = []string{parent}
 		}
 	}
-	for _, job := range jobs {
-		if orrery.FindCycle(job.Name, func(name string) []string { return parents[name] }) != nil {
-			r.add(inCycle, job.Name)
+	for _, j := range jobs {
+		if job.FindCycle(j.Name, func(name string) []string { return parents[name] }) != nil {
+			r.add(inCycle, j.Name)
 		}
 	}
 }

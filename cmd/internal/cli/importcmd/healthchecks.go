@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition/crontab"
@@ -18,6 +17,10 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/definitions"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/filearg"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 func healthchecksCommand() *cobra.Command {
@@ -41,7 +44,7 @@ func healthchecksCommand() *cobra.Command {
 			return nil, fmt.Errorf("%s: %w", filearg.Name(paths[0]), err)
 		}
 		if list.Checks == nil {
-			return nil, orrery.Invalidf(`%s: expected {"checks": […]}, the response of /api/v3/checks/`,
+			return nil, check.Invalidf(`%s: expected {"checks": […]}, the response of /api/v3/checks/`,
 				filearg.Name(paths[0]))
 		}
 		return convertChecks(list.Checks), nil
@@ -82,32 +85,32 @@ func convertChecks(checks []healthcheck) *conversion {
 	found, taken := &conversion{apply: applyAll, ownedFields: checkFields, replace: replaceByCheck}, map[string]bool{}
 	var periodic, withoutUUID, notified []string
 	for _, c := range checks {
-		job := c.job()
-		for name, n := job.Name, 2; taken[job.Name]; n++ {
-			job.Name = fmt.Sprintf("%s-%d", name, n)
+		j := c.job()
+		for name, n := j.Name, 2; taken[j.Name]; n++ {
+			j.Name = fmt.Sprintf("%s-%d", name, n)
 		}
-		domain, err := job.ToDomain(orrery.ClusterConfig{})
+		domain, err := j.ToDomain(job.ClusterConfig{})
 		if err != nil {
-			found.note("check %q is skipped: %v", cmp.Or(c.Name, job.Name), err)
+			found.note("check %q is skipped: %v", cmp.Or(c.Name, j.Name), err)
 			found.skipped++
 			continue
 		}
-		taken[job.Name] = true
-		found.jobs = append(found.jobs, job)
-		if c.Slug != "" && c.Slug != job.Name {
-			found.note("check %q becomes %s: change its slug in the URLs that ping it", c.Name, job.Name)
+		taken[j.Name] = true
+		found.jobs = append(found.jobs, j)
+		if c.Slug != "" && c.Slug != j.Name {
+			found.note("check %q becomes %s: change its slug in the URLs that ping it", c.Name, j.Name)
 		}
 		for _, text := range c.differences(domain) {
-			found.note("check %q: %s", cmp.Or(c.Name, job.Name), text)
+			found.note("check %q: %s", cmp.Or(c.Name, j.Name), text)
 		}
 		if c.Schedule == "" {
-			periodic = append(periodic, job.Name)
+			periodic = append(periodic, j.Name)
 		}
-		if job.ExecutorConfig == nil {
-			withoutUUID = append(withoutUUID, job.Name)
+		if j.ExecutorConfig == nil {
+			withoutUUID = append(withoutUUID, j.Name)
 		}
 		if c.Channels != "" {
-			notified = append(notified, job.Name)
+			notified = append(notified, j.Name)
 		}
 	}
 	if len(periodic) > 0 {
@@ -135,7 +138,7 @@ func (c healthcheck) job() api.Job {
 		Disabled:      c.Status == "paused",
 		Schedule:      c.Schedule,
 		Timezone:      c.Zone,
-		Executor:      orrery.ExecutorElsewhere,
+		Executor:      option.ExecutorElsewhere,
 		StartDeadline: api.Duration(grace),
 		Deadline:      api.Duration(grace),
 	}
@@ -160,8 +163,8 @@ func (c healthcheck) job() api.Job {
 
 // replaceByCheck refuses to turn a job that members run into one that is only watched: nothing would run it any more.
 func replaceByCheck(job, stored *api.Job) error {
-	if stored.Executor != orrery.ExecutorElsewhere {
-		return orrery.Errorf(orrery.Conflict,
+	if stored.Executor != option.ExecutorElsewhere {
+		return check.Errorf(check.Conflict,
 			"nothing is applied: the job %s already exists, "+
 				"and members would stop running it if the check replaced it: rename that job, or leave the check out",
 			job.Name)
@@ -174,7 +177,7 @@ var checkFields = strings.Fields(`displayname timezone schedule disabled metadat
 	deadline`)
 
 // differences returns a note for each behaviour of the check that the converted job does not have.
-func (c healthcheck) differences(job orrery.Job) (all []string) {
+func (c healthcheck) differences(job job.Job) (all []string) {
 	note := func(differs bool, format string, args ...any) {
 		if differs {
 			all = append(all, fmt.Sprintf(format, args...))
@@ -205,10 +208,10 @@ func (c healthcheck) differences(job orrery.Job) (all []string) {
 
 // shortestGap returns the shortest interval between the next due times of a valid job, but at most the job's
 // StartDeadline.
-func shortestGap(job orrery.Job) time.Duration {
+func shortestGap(j job.Job) time.Duration {
 	const dueTimes = 100 // covers more than an hour, even of a job that is due every minute
-	gap, now := job.StartDeadline, time.Now()
-	s, err := orrery.ParseSchedule(job.ScheduleSpec(orrery.ClusterConfig{}, now))
+	gap, now := j.StartDeadline, time.Now()
+	s, err := schedule.Parse(j.ScheduleSpec(job.ClusterConfig{}, now))
 	if err != nil {
 		return gap
 	}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition/cronjob"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
@@ -20,6 +19,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/filearg"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // cronJobFields lists the fields of a job that a Kubernetes CronJob can express. See [conversion.ownedFields].
@@ -61,7 +62,7 @@ func kubernetesCommand(namespaceTag string) *cobra.Command {
 			"  orrery job import kubernetes manifests/ --prefix shop- > jobs.yml",
 		Args: command.CheckArgs(cobra.MinimumNArgs(1)),
 	}, func(cmd *cobra.Command, paths []string) (*conversion, error) {
-		if _, err := orrery.ParseSchedule(orrery.ScheduleSpec{Zone: i.zone}); err != nil {
+		if _, err := schedule.Parse(schedule.Spec{Zone: i.zone}); err != nil {
 			return nil, exit.Usagef("--timezone %q: expected an IANA name such as Europe/Berlin", i.zone)
 		}
 		if err := i.read(cmd.InOrStdin(), paths); err != nil {
@@ -210,7 +211,7 @@ func (i *cronJobImport) replaceJob(job, stored *api.Job) error {
 			job.Name, former, wanted, i.namespaceTag)
 	}
 	origin, formerOrigin := api.OriginOf(job.Metadata), api.OriginOf(stored.Metadata)
-	if stored.Executor == orrery.ExecutorKubernetes && formerOrigin.Source != "" { // its namespace has just been checked
+	if stored.Executor == option.ExecutorKubernetes && formerOrigin.Source != "" { // its namespace has just been checked
 		origin.Source = formerOrigin.Source
 		origin.Tags = cmp.Or(origin.Tags, formerOrigin.Tags)
 		origin.SetIn(job)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
@@ -21,6 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/timeflag"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/verbs"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 func acknowledgeCommand() *cobra.Command {
@@ -49,7 +49,7 @@ func acknowledgeCommand() *cobra.Command {
 		// Lasting, so set it only if the duration does not imply it, and retry without it below.
 		request.Lasting = cmd.Flags().Changed("for") && !request.IsLasting()
 		all, err := c.Acknowledge(cmd.Context(), name, request)
-		if request.Lasting && orrery.CodeOf(err) == orrery.Invalid {
+		if request.Lasting && check.CodeOf(err) == check.Invalid {
 			request.Lasting = false
 			all, err = c.Acknowledge(cmd.Context(), name, request)
 		}
@@ -137,7 +137,7 @@ func dismissCommand() *cobra.Command {
 			return err
 		}
 		if n := describe.CountUndone(before, name); n > 1 && !all && request.Execution == "" && request.Date == "" {
-			return orrery.Invalidf("%d executions have unfinished work: expected --execution, --date or --all; "+
+			return check.Invalidf("%d executions have unfinished work: expected --execution, --date or --all; "+
 				"see orrery job attention %s",
 				n, name)
 		}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/await"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
@@ -24,6 +23,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/prompt"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/verbs"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 func backfillCommand() *cobra.Command {
@@ -255,7 +255,7 @@ func backfillsOf(ctx context.Context, c *client.Client, jobs []string) ([]api.Ba
 				continue
 			}
 			other, err := c.BackfillOf(ctx, job)
-			if err != nil && orrery.CodeOf(err) != orrery.NotFound { // the job may have been deleted
+			if err != nil && check.CodeOf(err) != check.NotFound { // the job may have been deleted
 				return nil, fmt.Errorf("%s: %w", job, err)
 			}
 			seen = append(seen, job)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/complete"
@@ -15,6 +14,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/definitions"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/lookup"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 func exportCommand() *cobra.Command {
@@ -57,12 +58,12 @@ func exportCommand() *cobra.Command {
 func warnIfRedacted(w io.Writer, jobs []api.Job) {
 	hidden := 0
 	for _, j := range jobs {
-		if domain, _ := j.ToDomain(orrery.ClusterConfig{}); domain.CheckShown() != nil {
+		if domain, _ := j.ToDomain(job.ClusterConfig{}); domain.CheckShown() != nil {
 			hidden++
 		}
 	}
 	if hidden > 0 {
-		fmt.Fprintf(w, "# warning: %d of %d jobs have %s in place of secrets, so apply will reject them: export with a token that has the role write\n", hidden, len(jobs), orrery.Redacted)
+		fmt.Fprintf(w, "# warning: %d of %d jobs have %s in place of secrets, so apply will reject them: export with a token that has the role write\n", hidden, len(jobs), option.Redacted)
 	}
 }
 

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
-	domain "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/pause"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
@@ -28,7 +28,7 @@ func addFormerRules(ctx context.Context, c *client.Client, warnings io.Writer, j
 		return nil
 	}
 	leader, err := c.Leader(ctx)
-	if err != nil && orrery.CodeOf(err) != orrery.NotFound { // a local read works without a leader
+	if err != nil && check.CodeOf(err) != check.NotFound { // a local read works without a leader
 		return fmt.Errorf("find out the release of the leader: %w", err)
 	}
 	if !lacksRules(leader.Version) {
@@ -57,9 +57,9 @@ func addFormerRules(ctx context.Context, c *client.Client, warnings io.Writer, j
 
 // needsRules reports whether a job lacks the key "rules", and means something else under rules than under the current
 // rules.
-func needsRules(j api.Job, rules orrery.Rules) bool {
-	job, _ := j.ToDomain(orrery.ClusterConfig{}) // a job that is invalid without its calendars is still returned
-	return j.Rules == 0 && len(domain.RuleChanges(job, rules)) > 0
+func needsRules(j api.Job, rules schedule.Rules) bool {
+	def, _ := j.ToDomain(job.ClusterConfig{}) // a job that is invalid without its calendars is still returned
+	return j.Rules == 0 && len(job.RuleChanges(def, rules)) > 0
 }
 
 // lacksHolds reports whether n is a pause of jobs that does not say what it holds back.

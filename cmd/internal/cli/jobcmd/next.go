@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
@@ -24,7 +23,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/timeflag"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/agenda"
-	domain "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // maxOccurrences limits --count of `job next`. It covers almost three hours of a job that is due every second.
@@ -34,7 +35,7 @@ func nextCommand() *cobra.Command {
 	var out output.Flags
 	var to connect.Flags
 	var count int
-	var spec orrery.ScheduleSpec
+	var spec schedule.Spec
 	var after string
 	var files []string
 	cmd := &cobra.Command{
@@ -53,7 +54,7 @@ func nextCommand() *cobra.Command {
 		case len(files) > 0 && (len(names) == 0 || spec.Text != ""):
 			return exit.Usagef("--file needs the NAME of a job, and no --schedule")
 		case len(files) > 0:
-			spec, err := scheduleInFiles(cmd, files, names[0], orrery.ClusterConfig{Zone: spec.Zone})
+			spec, err := scheduleInFiles(cmd, files, names[0], job.ClusterConfig{Zone: spec.Zone})
 			if err != nil {
 				return err
 			}
@@ -106,11 +107,11 @@ func nextCommand() *cobra.Command {
 
 // scheduleInFiles returns the schedule of the named job as the files define it, using the calendars in the same files.
 func scheduleInFiles(
-	cmd *cobra.Command, files []string, name string, cfg orrery.ClusterConfig,
-) (orrery.ScheduleSpec, error) {
+	cmd *cobra.Command, files []string, name string, cfg job.ClusterConfig,
+) (schedule.Spec, error) {
 	all, err := definitions.Read(cmd.InOrStdin(), files)
 	if err != nil {
-		return orrery.ScheduleSpec{}, err
+		return schedule.Spec{}, err
 	}
 	jobs, err := definitions.Validate(all, cfg)
 	for _, job := range jobs {
@@ -119,8 +120,8 @@ func scheduleInFiles(
 			return job.ScheduleSpec(api.WithNamed(cfg, all.Named()), time.Now()), nil
 		}
 	}
-	return orrery.ScheduleSpec{}, cmp.Or[error](
-		err, orrery.Errorf(orrery.NotFound, "no job %q is defined in %s", name, strings.Join(files, ", ")),
+	return schedule.Spec{}, cmp.Or[error](
+		err, check.Errorf(check.NotFound, "no job %q is defined in %s", name, strings.Join(files, ", ")),
 	)
 }
 
@@ -141,17 +142,17 @@ func printOutlook(cmd *cobra.Command, c *client.Client, job string) {
 }
 
 // storedSchedule returns the schedule of an existing job, or nil if this release cannot parse it.
-func storedSchedule(job api.Job) *orrery.Schedule {
-	spec := orrery.ScheduleSpec{Text: job.Schedule, Zone: job.Timezone, Name: job.Name, Stored: true}
+func storedSchedule(job api.Job) *schedule.Schedule {
+	spec := schedule.Spec{Text: job.Schedule, Zone: job.Timezone, Name: job.Name, Stored: true}
 	if !job.StartsAt.IsZero() {
 		spec.StartsAt = job.StartsAt.UnixNano()
 	}
-	parsed, _ := orrery.ParseSchedule(spec)
+	parsed, _ := schedule.Parse(spec)
 	return parsed
 }
 
 // printSchedule prints the description of a schedule, if there is one, and its warnings.
-func printSchedule(cmd *cobra.Command, description string, s *orrery.Schedule) {
+func printSchedule(cmd *cobra.Command, description string, s *schedule.Schedule) {
 	if description != "" {
 		fmt.Fprintln(cmd.ErrOrStderr(), description)
 	}
@@ -164,7 +165,7 @@ func printSchedule(cmd *cobra.Command, description string, s *orrery.Schedule) {
 }
 
 // previewSchedule shows the due times of a schedule without an agent.
-func previewSchedule(cmd *cobra.Command, out output.Flags, spec orrery.ScheduleSpec, after string, count int) error {
+func previewSchedule(cmd *cobra.Command, out output.Flags, spec schedule.Spec, after string, count int) error {
 	from := time.Now()
 	if after != "" {
 		times := timeflag.InScheduleZone(cmd, nil, spec.Text, spec.Zone)
@@ -175,14 +176,14 @@ func previewSchedule(cmd *cobra.Command, out output.Flags, spec orrery.ScheduleS
 		from = t.In(cmp.Or(times.Zone(), time.UTC)) // if the zone is invalid, ParseSchedule reports that below
 	}
 	spec.Anchor = from.Truncate(time.Second).UnixNano()
-	parsed, err := orrery.ParseSchedule(spec)
+	parsed, err := schedule.Parse(spec)
 	if err != nil {
 		return err
 	}
 	printSchedule(cmd, parsed.Describe(), parsed)
 	return output.Show(cmd, out, func(context.Context) ([]api.Occurrence, error) {
 		return agenda.Occurrences(parsed, from, count), nil
-	}, dueTable(parsed.Zone(), spec.Only+spec.Except != "" || spec.ForDate != orrery.ForSame))
+	}, dueTable(parsed.Zone(), spec.Only+spec.Except != "" || spec.ForDate != schedule.ForSame))
 }
 
 // dueTable returns a function that lists due times, with their local times in zone. If dated is set, the table also has
@@ -206,9 +207,9 @@ func dueTable(zone *time.Location, dated bool) func([]api.Occurrence) printer.Ta
 
 // noteAssumedRules prints a note if the due times of a job from a file depend on rules that the file does not name. A
 // stored job of the same name may have earlier rules, and keeps them when the file is applied.
-func noteAssumedRules(w io.Writer, job orrery.Job) {
-	if job.Rules == 0 && domain.CountsWorkingDates(job) {
+func noteAssumedRules(w io.Writer, j job.Job) {
+	if j.Rules == 0 && job.CountsWorkingDates(j) {
 		fmt.Fprintf(w, "note: these due times follow the current release's rules; "+
-			"a job that an earlier release stored may have others: see orrery job next %s\n", job.Name)
+			"a job that an earlier release stored may have others: see orrery job next %s\n", j.Name)
 	}
 }

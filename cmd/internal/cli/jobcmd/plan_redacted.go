@@ -7,8 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // Plans end up in CI logs, so the cluster redacts every value in them that may be a secret. Such a value looks the same
@@ -24,8 +25,8 @@ func hiddenChanges(change api.Change, stored, wanted api.Job) (paths []string, m
 		shownBefore := textsOf(key.Field, key.Before)
 		found := len(paths)
 		key.After = mapTexts(key.Field, key.After, func(path, shown string) string {
-			looksSame := shown == shownBefore[path] && strings.Contains(shown, orrery.Redacted)
-			if !looksSame || was[path] == is[path] || strings.Contains(was[path], orrery.Redacted) {
+			looksSame := shown == shownBefore[path] && strings.Contains(shown, option.Redacted)
+			if !looksSame || was[path] == is[path] || strings.Contains(was[path], option.Redacted) {
 				return shown
 			}
 			paths = append(paths, path)
@@ -39,8 +40,8 @@ func hiddenChanges(change api.Change, stored, wanted api.Job) (paths []string, m
 }
 
 // writtenTexts returns every string in a job's definition by its path in Orrery's keys, such as env.TARGET.
-func writtenTexts(job api.Job) map[string]string {
-	canonical, _ := job.ToDomain(orrery.ClusterConfig{})                    // the cluster has validated the job
+func writtenTexts(j api.Job) map[string]string {
+	canonical, _ := j.ToDomain(job.ClusterConfig{})                         // the cluster has validated the job
 	data, _ := json.Marshal(api.FromDomain(canonical).AsWritten().Values()) // every field of a job can be encoded
 	var decoded any
 	_ = json.Unmarshal(data, &decoded) // data is valid JSON

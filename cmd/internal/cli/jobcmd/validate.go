@@ -9,19 +9,22 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/definitions"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 func validateCommand() *cobra.Command {
 	var out output.Flags
 	var files, jobEnv []string
-	var cfg orrery.ClusterConfig
+	var cfg job.ClusterConfig
 	cmd := &cobra.Command{
 		Use:   "validate -f FILE",
 		Short: "Check definitions without a cluster, and show when the jobs would run",
@@ -76,7 +79,7 @@ func validateCommand() *cobra.Command {
 // notInherited returns a warning about the environment variables that a job uses but would not inherit from the agent.
 // jobEnv is the agent's job-env, its list of further variables to pass on. Names with lower-case letters are ignored:
 // by convention, a script sets those itself.
-func notInherited(job orrery.Job, jobEnv []string) []string {
+func notInherited(job job.Job, jobEnv []string) []string {
 	names := slices.DeleteFunc(job.OuterVariables(), func(name string) bool {
 		return name != strings.ToUpper(name) || task.IsInherited(name, "", jobEnv)
 	})
@@ -87,9 +90,9 @@ func notInherited(job orrery.Job, jobEnv []string) []string {
 }
 
 // usesClusterZone reports whether a valid job depends on the cluster's time zone.
-func usesClusterZone(job orrery.Job) bool {
-	zoneless := job.Timezone == "" && !strings.Contains(job.Schedule, "TZ=")
-	return zoneless && api.EndsWithZone(job, orrery.ClusterConfig{Zone: "UTC"}, time.Now())
+func usesClusterZone(j job.Job) bool {
+	zoneless := j.Timezone == "" && !strings.Contains(j.Schedule, "TZ=")
+	return zoneless && api.EndsWithZone(j, job.ClusterConfig{Zone: "UTC"}, time.Now())
 }
 
 // validJob is a valid job with its first due times and warnings.
@@ -106,12 +109,12 @@ type validJob struct {
 const firstDueCount = 3
 
 // firstDue returns the first due times and the warnings of valid jobs.
-func firstDue(defined definitions.Set, jobs []orrery.Job, cfg orrery.ClusterConfig, now time.Time) ([]validJob, error) {
-	all, byName := []validJob{}, map[string]orrery.Job{}
+func firstDue(defined definitions.Set, jobs []job.Job, cfg job.ClusterConfig, now time.Time) ([]validJob, error) {
+	all, byName := []validJob{}, map[string]job.Job{}
 	for _, job := range jobs {
 		byName[job.Name] = job
 	}
-	find := func(name string) (orrery.Job, bool) { job, ok := byName[name]; return job, ok }
+	find := func(name string) (job.Job, bool) { job, ok := byName[name]; return job, ok }
 	for i, job := range jobs {
 		d := &defined.Jobs[i]
 		v := validJob{
@@ -136,7 +139,7 @@ func firstDue(defined definitions.Set, jobs []orrery.Job, cfg orrery.ClusterConf
 			all = append(all, v)
 			continue
 		}
-		parsed, err := orrery.ParseSchedule(job.ScheduleSpec(cfg, now))
+		parsed, err := schedule.Parse(job.ScheduleSpec(cfg, now))
 		if err != nil {
 			return nil, err
 		}
@@ -153,13 +156,13 @@ func firstDue(defined definitions.Set, jobs []orrery.Job, cfg orrery.ClusterConf
 // error, since it may be a plugin's.
 func nearestExecutor(name string) string {
 	var known []string
-	for _, set := range orrery.ExecutorSets() {
+	for _, set := range option.ExecutorSets() {
 		known = append(known, set.Name)
 	}
 	if slices.Contains(known, name) {
 		return ""
 	}
-	return orrery.Nearest(name, known)
+	return check.Nearest(name, known)
 }
 
 // validatedTable shows due times in UTC or, if local is set, in the zone of each job.

@@ -12,7 +12,6 @@ import (
 	"github.com/rogpeppe/go-internal/diff"
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
@@ -23,6 +22,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/lookup"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 func versionsCommand() *cobra.Command {
@@ -136,7 +136,7 @@ func restoreCommand() *cobra.Command {
 func versionOf(all []api.Version, number string) (api.Version, error) {
 	i := slices.IndexFunc(all, func(v api.Version) bool { return strconv.FormatUint(v.Version, 10) == number })
 	if i < 0 {
-		return api.Version{}, orrery.Errorf(orrery.NotFound, "job %q has no version %q: expected %s",
+		return api.Version{}, check.Errorf(check.NotFound, "job %q has no version %q: expected %s",
 			all[0].Job.Name, number, describe.VersionRanges(all, func(v api.Version) uint64 { return v.Version }))
 	}
 	return all[i], nil

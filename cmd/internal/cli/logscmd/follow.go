@@ -11,11 +11,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/await"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 const (
@@ -198,7 +198,7 @@ func (f *follower) refresh(group int64) {
 			parts, err = f.client.Items(f.cmd.Context(), fmt.Sprint(group), f.states())
 		}
 		<-f.fetches
-		gone := orrery.CodeOf(err) == orrery.NotFound // the execution has left the history
+		gone := check.CodeOf(err) == check.NotFound // the execution has left the history
 		if err != nil && !gone {
 			f.printError(err)
 		}

@@ -8,11 +8,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/await"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 const (
@@ -112,7 +113,7 @@ func (q *searchQueue) addPart(ctx context.Context, x *api.Execution) {
 		s := q.start(ctx, x, n)
 		<-s.done
 		more = s.found.Bytes > 0
-		if more || orrery.CodeOf(s.err) == orrery.Unavailable {
+		if more || check.CodeOf(s.err) == check.Unavailable {
 			q.push(ctx, s)
 		}
 	}
@@ -120,7 +121,9 @@ func (q *searchQueue) addPart(ctx context.Context, x *api.Execution) {
 
 // wasRestored reports whether the part x was ended by restoring a snapshot. The archive may then have the output of
 // attempts that began after the snapshot.
-func wasRestored(x *api.Execution) bool { return orrery.Reason(x.Reason) == orrery.ReasonRestored }
+func wasRestored(x *api.Execution) bool {
+	return execution.Reason(x.Reason) == execution.ReasonRestored
+}
 
 func (q *searchQueue) start(ctx context.Context, x *api.Execution, attempt int) *search {
 	s := &search{x: x, attempt: attempt, done: make(chan struct{})}
@@ -128,7 +131,7 @@ func (q *searchQueue) start(ctx context.Context, x *api.Execution, attempt int) 
 	q.wg.Go(func() {
 		defer close(s.done)
 		s.found, s.err = q.client.SearchOutput(ctx, x, request)
-		if orrery.CodeOf(s.err) == orrery.Unavailable {
+		if check.CodeOf(s.err) == check.Unavailable {
 			q.gaveUp.Store(true)
 		}
 	})

@@ -9,10 +9,10 @@ import (
 	"sort"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/lookup"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // executionLimit returns how many executions to read: --limit, or a default that is higher for a period or a search.
@@ -129,7 +129,7 @@ func compareRuns(x, y api.Execution) int {
 	return cmp.Or(cmp.Compare(x.Group, y.Group), x.CreatedAt.Compare(y.CreatedAt), lookup.CompareIDs(x, y))
 }
 
-var errShadowed = orrery.Errorf(orrery.NotFound, "several executions of the job have this id, "+
+var errShadowed = check.Errorf(check.NotFound, "several executions of the job have this id, "+
 	"and only the latest one's output can be read")
 
 // isShadowed reports whether the output of all[i] cannot be requested, because a later execution has the same job and

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // ExplainExecution fetches the explanation of the execution that the arguments "ID" or "JOB ID" name. The explanation
@@ -18,7 +18,7 @@ func ExplainExecution(ctx context.Context, c *client.Client, names []string) (ap
 	}
 	why, err := c.Why(ctx, id)
 	if err == nil && len(names) == 2 && why.JobName != names[0] {
-		return api.Why{}, orrery.Errorf(orrery.NotFound, "job %q has no execution %s: it belongs to %s",
+		return api.Why{}, check.Errorf(check.NotFound, "job %q has no execution %s: it belongs to %s",
 			names[0], id, why.JobName)
 	}
 	return why, err

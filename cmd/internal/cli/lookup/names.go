@@ -7,11 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // JobNames returns the names of the jobs that the client may read.
@@ -50,7 +50,7 @@ func DefinitionNames(ctx context.Context, c *client.Client, kind string) ([]stri
 // DidYouMean returns a suffix for a message, such as ": did you mean backup?", with the entry of known that is most
 // similar to name. It never suggests name itself, and returns "" if no entry is similar.
 func DidYouMean(name string, known []string) string {
-	near := orrery.Nearest(name, slices.DeleteFunc(slices.Clone(known), func(k string) bool { return k == name }))
+	near := check.Nearest(name, slices.DeleteFunc(slices.Clone(known), func(k string) bool { return k == name }))
 	if near != "" {
 		return ": did you mean " + printer.Plain(near) + "?"
 	}

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // MatchJobs returns the sorted names of the jobs that the patterns match. A pattern that matches no job is an error
@@ -55,7 +55,7 @@ func MatchJobsWithStatus(
 			}
 		}
 		if len(names) == before {
-			return nil, orrery.Errorf(orrery.NotFound, "no %s matches %s",
+			return nil, check.Errorf(check.NotFound, "no %s matches %s",
 				strings.TrimSpace(q.Status+" "+jobs), pattern)
 		}
 	}

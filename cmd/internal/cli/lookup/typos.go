@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // argumentError says which of several arguments an error is about.
@@ -34,7 +34,7 @@ func (e argumentError) Unwrap() error { return e.error }
 //
 // The candidates are fetched with the caller's own token, so a suggestion reveals nothing about other scopes.
 func SuggestName(ctx context.Context, cmd *cobra.Command, c *client.Client, args []string, err error) error {
-	if orrery.CodeOf(err) != orrery.NotFound || len(args) == 0 {
+	if check.CodeOf(err) != check.NotFound || len(args) == 0 {
 		return err
 	}
 	name := args[0]
@@ -58,7 +58,7 @@ func SuggestName(ctx context.Context, cmd *cobra.Command, c *client.Client, args
 func candidatesFor(ctx context.Context, c *client.Client, group, name string) ([]string, error) {
 	switch group {
 	case "job", "execution", "booking", "logs":
-		if _, err := c.Job(ctx, name); orrery.CodeOf(err) != orrery.NotFound {
+		if _, err := c.Job(ctx, name); check.CodeOf(err) != check.NotFound {
 			return nil, err
 		}
 		return c.JobNamesLike(ctx, name)

@@ -12,13 +12,13 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/connect"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // Runner runs one command line of orrery, given without the program's name, and writes both its stdout and its stderr
@@ -117,7 +117,7 @@ func (ts *toolServer) checkReadOnly(ctx context.Context, to connect.Flags) (need
 	}
 	session, err := c.Session(ctx)
 	if err == nil && slices.Contains([]string{"run", "write", "admin"}, session.Scope) {
-		err = orrery.Errorf(
+		err = check.Errorf(
 			client.Denied,
 			"%s runs an older release, which cannot limit a token to reading: use a token with the role read",
 			session.Member,
@@ -165,12 +165,12 @@ func (ts *toolServer) authenticated(next http.Handler) http.Handler {
 		to := ts.to
 		to.Config.Token = bearerToken(r.Header)
 		var needsToken bool
-		var err error = orrery.Errorf(client.Denied, "no token: expected the header Authorization: Bearer <token>")
+		var err error = check.Errorf(client.Denied, "no token: expected the header Authorization: Bearer <token>")
 		if text.Unquoted(to.Config.Token) != "" { // with an empty token, Dial would use this process's credentials
 			needsToken, err = ts.checkReadOnly(r.Context(), to)
 		}
 		switch {
-		case orrery.CodeOf(err) == client.Denied:
+		case check.CodeOf(err) == client.Denied:
 			w.Header().Set("WWW-Authenticate", "Bearer")
 			http.Error(w, err.Error(), http.StatusUnauthorized)
 		case err != nil:

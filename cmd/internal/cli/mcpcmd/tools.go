@@ -14,9 +14,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // tool describes how one command is offered to assistants. The descriptions of the tool and of its flags come from the
@@ -176,9 +176,9 @@ func (t tool) call(ctx context.Context, run Runner, to client.Config, input map[
 	if t.name == "plan" && code == exit.Failed {
 		apply := append([]string{"orrery", "job", "apply", "-f", "jobs.yml"}, flags...)
 		save := "save the definitions as jobs.yml"
-		if strings.Contains(definitions, orrery.Redacted) {
+		if strings.Contains(definitions, option.Redacted) {
 			save = "write the jobs to jobs.yml with orrery job export and the role write, which reveals what is " +
-				orrery.Redacted + " here, make the same edits there,"
+				option.Redacted + " here, make the same edits there,"
 		}
 		text += "\nNothing was changed. To make these changes, the user can " +
 			save + " and run: " + shellquote.Join(apply...) + "\n"

@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
@@ -21,6 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/verbs"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // namedKind is a kind of definition other than jobs: calendar, pause, resource or scope. It builds the subcommands that
@@ -68,7 +68,7 @@ func (k namedKind) getCommand() *cobra.Command {
 			return len(given) == 1 || strconv.FormatUint(v.Version, 10) == given[1]
 		})
 		if i < 0 {
-			return orrery.Errorf(orrery.NotFound, "%s %q has no version %q: expected %s",
+			return check.Errorf(check.NotFound, "%s %q has no version %q: expected %s",
 				k.name, given[0], given[1],
 				describe.VersionRanges(all, func(v api.NamedView) uint64 { return v.Version }))
 		}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
@@ -23,6 +22,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/prompt"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/timeflag"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // PauseCommand returns `orrery pause`. Alone it pauses the whole cluster, and its subcommands manage named pauses.
@@ -227,7 +227,7 @@ func ResumeCommand() *cobra.Command {
 		}
 		held, err := c.Held(ctx, name, missed)
 		switch {
-		case name != "" && orrery.CodeOf(err) == orrery.NotFound:
+		case name != "" && check.CodeOf(err) == check.NotFound:
 			return fmt.Errorf("%w; to resume a disabled job, use orrery job enable %s", err, name)
 		case err != nil && !plain:
 			// Only a plain `orrery resume` continues without the list of missed due times, which older members cannot

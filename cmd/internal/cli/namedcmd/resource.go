@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
@@ -17,6 +16,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/lookup"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // ResourceCommand returns `orrery resource` with its subcommands.
@@ -41,7 +41,7 @@ func resourceSetCommand() *cobra.Command {
 		ValidArgsFunction: complete.FirstName(resourceKind.names),
 	}, func(cmd *cobra.Command, c *client.Client, given []string) error {
 		now, err := c.Named(cmd.Context(), api.KindResource, given[0])
-		if err != nil && orrery.CodeOf(err) != orrery.NotFound {
+		if err != nil && check.CodeOf(err) != check.NotFound {
 			return err
 		}
 		now.Definition.Resource, now.Definition.Capacity = given[0], api.Amount(given[1])

@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/complete"
@@ -19,6 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // Command returns `orrery notify` with its subcommands. If `notify test` is given neither a receiver nor --addr, it
@@ -53,12 +53,12 @@ func testCommand(readLocal func(*pflag.FlagSet) (notify.Hooks, error)) *cobra.Co
 	cmd.Flags().StringSliceVar(
 		&when,
 		"when",
-		orrery.News(orrery.NewsAll).Names(),
+		job.News(job.NewsAll).Names(),
 		"kinds of messages to send (default: all)",
 	)
 	throughLeader := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
-		news, err := orrery.ParseNews(when)
+		news, err := job.ParseNews(when)
 		if err != nil {
 			return exit.With(exit.Usage, fmt.Errorf("--when %w", err))
 		}

@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -28,7 +29,7 @@ func readRecording(file string) (h rehearse.History, start time.Time, err error)
 		}
 	}
 	if server == "" {
-		return h, start, orrery.Invalidf("%s: expected the recording of a server", file)
+		return h, start, check.Invalidf("%s: expected the recording of a server", file)
 	}
 	r := recordedRuns{open: map[uint64]*recordedRun{}, seen: map[uint64]bool{}}
 	for _, life := range recording.Lives(parts) {
@@ -73,7 +74,7 @@ func (r *recordedRuns) add(e *orrerypb.Event) {
 				Past:     rehearse.Past{Job: e.GetJob(), Due: wire.Time(e.GetDueNs())},
 				assigned: map[uint32]time.Time{},
 			}
-			if orrery.CauseKind(e.GetCause()) == orrery.CauseBackfill {
+			if execution.CauseKind(e.GetCause()) == execution.CauseBackfill {
 				r.open[id].Due = time.Time{}
 			}
 		}
@@ -85,9 +86,9 @@ func (r *recordedRuns) add(e *orrerypb.Event) {
 			}
 		}
 	case store.EventAttemptEnded:
-		outcome := orrery.Outcome(e.GetOutcome())
-		if run != nil && (outcome == orrery.OutcomeSucceeded || outcome == orrery.OutcomeFailed) {
-			r.Ran(e.GetUid(), at, at.Sub(run.assigned[e.GetAttempt().GetSlot()]), outcome == orrery.OutcomeFailed)
+		outcome := execution.Outcome(e.GetOutcome())
+		if run != nil && (outcome == execution.OutcomeSucceeded || outcome == execution.OutcomeFailed) {
+			r.Ran(e.GetUid(), at, at.Sub(run.assigned[e.GetAttempt().GetSlot()]), outcome == execution.OutcomeFailed)
 		}
 	case store.EventAttemptWithdrawn:
 		if run != nil && e.GetAttempt().GetN() == 1 {
@@ -101,7 +102,7 @@ func (r *recordedRuns) add(e *orrerypb.Event) {
 			}
 		}
 		if run != nil {
-			run.Reason = orrery.Reason(e.GetReason())
+			run.Reason = execution.Reason(e.GetReason())
 			r.end(run)
 		}
 		delete(r.open, id)

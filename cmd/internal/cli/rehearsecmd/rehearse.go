@@ -13,7 +13,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/connect"
@@ -23,6 +22,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/timeflag"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // rehearseFlags holds the flags of `orrery rehearse`, which simulates a day of the cluster's jobs.
@@ -226,7 +227,7 @@ func (r *rehearseFlags) read(cmd *cobra.Command) (day rehearse.Rehearsal, err er
 			return day, err
 		}
 	}
-	zone, err := orrery.LoadZone(r.source.zone(day))
+	zone, err := schedule.LoadZone(r.source.zone(day))
 	if err != nil {
 		return day, exit.Usagef("--timezone: %w", err)
 	}
@@ -253,7 +254,7 @@ func reportOnly(scope string, jobs []rehearse.Job) error {
 	}
 	scopes := output.FormatEach(jobs, func(j rehearse.Job) string { return j.Scope() })
 	if !slices.Contains(scopes, scope) {
-		return orrery.Errorf(orrery.NotFound, "no job has the scope %q%s", scope, lookup.DidYouMean(scope, scopes))
+		return check.Errorf(check.NotFound, "no job has the scope %q%s", scope, lookup.DidYouMean(scope, scopes))
 	}
 	for i := range jobs {
 		jobs[i].Load = scopes[i] != scope

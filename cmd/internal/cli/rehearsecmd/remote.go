@@ -10,12 +10,12 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/definitions"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // localOnly lists the flags that cannot be combined with --remote, because a member's rehearsal does not support them.
@@ -47,7 +47,7 @@ func (r *rehearseFlags) runRemote(cmd *cobra.Command) (err error) {
 		Without:  r.changes.without,
 		Faults:   r.changes.faults,
 	}
-	zone, err := orrery.LoadZone(q.Timezone)
+	zone, err := schedule.LoadZone(q.Timezone)
 	if err != nil {
 		return exit.Usagef("--timezone: %w", err)
 	}

@@ -10,8 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -129,7 +130,7 @@ func (y *year) observer() func(*orrerypb.Event) {
 	runs := map[uint64]*started{}
 	return func(e *orrerypb.Event) {
 		at := wire.Time(e.GetAtNs())
-		date := orrery.Date(e.GetDate()).String()
+		date := schedule.Date(e.GetDate()).String()
 		run := runs[e.GetExecution()]
 		switch kind := e.GetKind(); {
 		case kind == store.EventExecutionCreated:
@@ -142,7 +143,9 @@ func (y *year) observer() func(*orrerypb.Event) {
 			}
 		case kind == store.EventExecutionClosed && run != nil && !run.at.IsZero():
 			key := run.job + " " + run.date
-			y.ends[key] = append(y.ends[key], ended{at, orrery.Outcome(e.GetOutcome()) == orrery.OutcomeSucceeded})
+			y.ends[key] = append(
+				y.ends[key], ended{at, execution.Outcome(e.GetOutcome()) == execution.OutcomeSucceeded},
+			)
 		case kind == store.EventLate && inYear(wire.Time(e.GetDueNs())):
 			key := e.GetJob() + " " + date
 			y.warnings[key] = append(y.warnings[key], warning{at, e.GetReason()})

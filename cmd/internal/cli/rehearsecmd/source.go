@@ -15,7 +15,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/backupcmd"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/connect"
@@ -28,6 +27,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -188,8 +189,8 @@ func (s *sourceFlags) readCluster(day *rehearse.Rehearsal, cmd *cobra.Command) e
 	go func() { to.CloseWithError(c.Snapshot(cmd.Context(), to)) }()
 	state, err := backupcmd.ReadState(from)
 	if _, newer := errors.AsType[*snapshotfile.Newer](err); newer {
-		err = orrery.Errorf(
-			orrery.Conflict, "the cluster runs a later release than this program: upgrade this program, "+
+		err = check.Errorf(
+			check.Conflict, "the cluster runs a later release than this program: upgrade this program, "+
 				"or add --remote",
 		)
 	}
@@ -255,7 +256,7 @@ func (s *sourceFlags) history(day *rehearse.Rehearsal) (rehearse.History, error)
 		day.From = start.In(day.From.Location()).Truncate(time.Minute).Add(time.Minute)
 	}
 	if err == nil && !day.To.After(day.From) {
-		err = orrery.Errorf(orrery.NotFound, "the recording %s does not cover the rehearsed period: it starts at %s",
+		err = check.Errorf(check.NotFound, "the recording %s does not cover the rehearsed period: it starts at %s",
 			s.recording, printer.Time(start))
 	}
 	return history, err
@@ -298,7 +299,7 @@ func readMembers(stdin io.Reader, file string) ([]rehearse.Member, error) {
 		all = append(all, some...)
 	}
 	if len(all) == 0 {
-		return nil, orrery.Invalidf(
+		return nil, check.Invalidf(
 			"%s: expected a list of members, each with its name, and slots, tags and server: true where they apply",
 			filearg.Name(file),
 		)
@@ -344,10 +345,10 @@ func eachMatch(
 			pattern, value = "*", one
 		}
 		least, most, ranged := strings.Cut(value, "..")
-		from, err := orrery.ParseDuration(least)
+		from, err := schedule.ParseDuration(least)
 		to := from // if least is invalid, from is 0, which is rejected below
 		if ranged {
-			to, err = orrery.ParseDuration(most)
+			to, err = schedule.ParseDuration(most)
 		}
 		if err != nil || from <= 0 || to < from {
 			return exit.Usagef("%s %q: expected a duration such as %s", flag, one, example)

@@ -7,12 +7,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/prompt"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // confirmSettings prints the history that the changes would delete and the jobs that they would move. If there are any
@@ -46,7 +46,7 @@ func effectsOf(ctx context.Context, c *client.Client, changes client.Settings) (
 }
 
 // possibleEffects stands in for the plan of a member that is too old to make one.
-func possibleEffects(before, after orrery.ClusterConfig) (lines []string) {
+func possibleEffects(before, after job.ClusterConfig) (lines []string) {
 	const unknown = "; the member runs an older release, which cannot list them"
 	if after.HistoryMaxAge < before.HistoryMaxAge || after.HistoryMaxBytes < before.HistoryMaxBytes {
 		lines = append(lines, "this can delete executions"+unknown)
@@ -61,7 +61,7 @@ func possibleEffects(before, after orrery.ClusterConfig) (lines []string) {
 	return lines
 }
 
-func configOf(all client.Settings) orrery.ClusterConfig {
+func configOf(all client.Settings) job.ClusterConfig {
 	data, _ := json.Marshal(all)                              // the values are JSON already
 	cfg, _ := valueOrZero[api.ClusterConfig](data).ToDomain() // the member refuses invalid values
 	return cfg.WithDefaults()

@@ -10,11 +10,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // setting describes a field of [api.ClusterConfig].
@@ -52,7 +54,7 @@ func (s setting) field() string {
 func (s setting) valueIn(all client.Settings) string { return s.kind.format(all[s.field()]) }
 
 func defaultSettings() client.Settings {
-	data, _ := json.Marshal(api.FromConfig(orrery.ClusterConfig{}.WithDefaults())) // every field can be encoded
+	data, _ := json.Marshal(api.FromConfig(job.ClusterConfig{}.WithDefaults())) // every field can be encoded
 	return valueOrZero[client.Settings](data)
 }
 
@@ -80,7 +82,7 @@ var textSetting = settingKind{
 
 var spanSetting = settingKind{
 	parse: func(text string) (any, error) {
-		d, err := orrery.ParseDuration(text)
+		d, err := schedule.ParseDuration(text)
 		if err == nil && d <= 0 {
 			err = errNotPositive
 		}
@@ -91,7 +93,7 @@ var spanSetting = settingKind{
 
 var sizeSetting = settingKind{
 	parse: func(text string) (any, error) {
-		n, err := orrery.ParseAmount(text)
+		n, err := placement.ParseAmount(text)
 		if err == nil && n < 1<<20 && strings.Trim(text, "0123456789") == "" {
 			// A small number without a unit is probably meant as MiB. A limit of 512 bytes would erase the history.
 			err = fmt.Errorf("%q: expected a size with its unit, such as 512MiB", text)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
@@ -18,6 +17,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // Command returns `orrery status`, whose exit code says whether the cluster is healthy.
@@ -154,7 +154,7 @@ func HealthCommand() *cobra.Command {
 			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", h.Warning)
 		}
 		if leader && !h.Leader {
-			return orrery.Errorf(orrery.Unavailable, "this member is not the leader")
+			return check.Errorf(check.Unavailable, "this member is not the leader")
 		}
 		return output.Show(cmd,
 			out,

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // pastTolerance is how far in the past --at may be without a warning. A user who types the current minute means now.
@@ -42,7 +42,7 @@ func BookingTime(times Reader, text string, now time.Time) (string, error) {
 func withDate(text string, now time.Time, findZone func() *time.Location) string {
 	clock, isTomorrow := strings.CutPrefix(text, "tomorrow ")
 	clock, isToday := strings.CutPrefix(clock, "today ")
-	sinceMidnight, err := orrery.ParseTimeOfDay(clock)
+	sinceMidnight, err := schedule.ParseTimeOfDay(clock)
 	if err != nil || !timeOfDay.MatchString(clock) {
 		return text
 	}

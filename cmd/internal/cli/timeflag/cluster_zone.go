@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // zonePatience limits the wait for the cluster's time zone where a command can do without it. `orrery status` must stay
@@ -30,7 +30,7 @@ func clusterZone(ctx context.Context, c *client.Client) (*time.Location, error) 
 	if err != nil {
 		return nil, err
 	}
-	return orrery.LoadZone(cmp.Or(settings.Zone, "UTC"))
+	return schedule.LoadZone(cmp.Or(settings.Zone, "UTC"))
 }
 
 // peekClusterZone returns the cluster's time zone. It returns nil if c is nil, or if the zone cannot be fetched within

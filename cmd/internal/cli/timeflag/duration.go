@@ -4,8 +4,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // Duration is the value of a duration flag that also accepts days, as in 7d.
@@ -19,7 +19,7 @@ func (d *Duration) Type() string { return "duration" }
 
 // Set parses a duration such as 90m, 8h or 7d.
 func (d *Duration) Set(text string) error {
-	length, err := orrery.ParseDuration(text)
+	length, err := schedule.ParseDuration(text)
 	*d = Duration(length)
 	if err != nil {
 		return errors.New("expected a duration such as 90m, 8h or 7d")

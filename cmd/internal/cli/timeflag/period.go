@@ -8,12 +8,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // Period holds --since, --until and --during, which limit a list to a span of the past. During is the text of --during.
@@ -100,7 +100,7 @@ func (p *pastFlag) String() string { return p.text }
 func (p *pastFlag) Type() string   { return "time" }
 func (p *pastFlag) Set(text string) error {
 	*p = pastFlag{text: text}
-	if ago, err := orrery.ParseDuration(text); err == nil && ago >= 0 {
+	if ago, err := schedule.ParseDuration(text); err == nil && ago >= 0 {
 		p.ago = ago
 		return nil
 	}

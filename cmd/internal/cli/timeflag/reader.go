@@ -9,11 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // ZoneHelp returns the end of the help text for a flag that takes a time. zone describes the default zone, as in "the
@@ -63,7 +64,7 @@ func InScheduleZone(cmd *cobra.Command, c *client.Client, schedule, timezone str
 	r := InUTC(cmd, c)
 	switch {
 	case timezone != "" || strings.Contains(schedule, "TZ="):
-		zone, _ := orrery.Job{Schedule: schedule, Timezone: timezone}.Location(orrery.ClusterConfig{})
+		zone, _ := job.Job{Schedule: schedule, Timezone: timezone}.Location(job.ClusterConfig{})
 		r.Zone = func() *time.Location { return zone }
 		r.zoneLabel = "the given zone"
 	case c != nil:
@@ -133,7 +134,7 @@ func (r Reader) inNamedZone(flag string, wall api.Time, name string) (time.Time,
 			}
 		}
 	}
-	zone, err := orrery.LoadZone(name)
+	zone, err := schedule.LoadZone(name)
 	if err != nil || (name != "UTC" && !strings.Contains(name, "/")) {
 		return time.Time{}, exit.Usagef("--%s ends with %.40q: expected a time such as "+
 			"'2027-03-01 08:00 Europe/Berlin', "+

@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
@@ -73,7 +72,7 @@ func FlagError(cmd *cobra.Command, err error, common ...string) error {
 			}
 		})
 		name := unknown.GetSpecifiedName()
-		if near := orrery.Nearest(name, all); near != "" && len(name) > 1 {
+		if near := check.Nearest(name, all); near != "" && len(name) > 1 {
 			return fmt.Errorf("%w: did you mean --%s?", err, near)
 		}
 		if len(own) > 0 && len(own) <= maxFlagsListed && !cmd.HasSubCommands() {

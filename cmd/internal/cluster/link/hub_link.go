@@ -8,9 +8,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -125,7 +125,7 @@ func (a *accepted) sendMessage(to actors.Address, msg proto.Message) {
 			run.Secrets[name] = cfg.Vault.Reseal(a.vault, name, sealed)
 		}
 		for name, sealed := range run.GetParams().GetSealed() {
-			run.Params.Sealed[name] = cfg.Vault.Reseal(a.vault, orrery.SealedName(name), sealed)
+			run.Params.Sealed[name] = cfg.Vault.Reseal(a.vault, option.SealedName(name), sealed)
 		}
 	}
 	err := a.send(&orrerypb.Envelope{

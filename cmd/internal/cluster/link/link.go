@@ -22,9 +22,9 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
 	"github.com/orrery-scheduler/orrery/internal/lineage"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // Path is the only route that a remote worker uses.
@@ -117,10 +117,10 @@ func (p Profile) Check() error {
 
 // view is what a server says about the cluster: first on each link, and again after a change.
 type view struct {
-	Incarnation uint64          `json:"incarnation"` // of the server
-	Cluster     string          `json:"cluster"`
-	Servers     map[string]bool `json:"servers"` // whether each is alive
-	Remote      orrery.Remote   `json:"remote"`  // the worker's record
+	Incarnation uint64           `json:"incarnation"` // of the server
+	Cluster     string           `json:"cluster"`
+	Servers     map[string]bool  `json:"servers"` // whether each is alive
+	Remote      placement.Remote `json:"remote"`  // the worker's record
 }
 
 // HeaderRefusal has the [Reason] in each refusal by a member, whose body is one line. A response without it comes

@@ -12,9 +12,9 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -257,7 +257,7 @@ func TestBookingsOverTheLimitAreDroppedAndTheLinkStays(t *testing.T) {
 	inWorld(t, func(w *world) {
 		a := w.connect(1, &path{})
 		book := &orrerypb.Request_Book{
-			Book: &orrerypb.BookRequest{Name: "import", Member: "w1", Key: orrery.FileKey(nil)},
+			Book: &orrerypb.BookRequest{Name: "import", Member: "w1", Key: job.FileKey(nil)},
 		}
 		passed := 0
 		for _, want := range []int{bookingBurst, bookingsPerSecond} {

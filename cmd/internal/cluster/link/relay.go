@@ -10,12 +10,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 const (
 	// maxRelayed lets one member pass on the links of all workers to seven servers.
-	maxRelayed = 7 * orrery.MaxRemoteWorkers
+	maxRelayed = 7 * placement.MaxRemoteWorkers
 
 	// relayTimeout is how long a server may take to answer, which includes probeTimeout.
 	relayTimeout = 5 * time.Second

@@ -15,10 +15,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/internal/lineage"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -92,7 +92,7 @@ type Worker struct {
 	profile   Profile
 	outlook   outlook
 	admission Admission
-	remote    orrery.Remote
+	remote    placement.Remote
 	named     map[string]bool      // the servers in the latest view
 	servers   map[string]*server   // that are being dialled
 	reported  map[Reason]time.Time // when each was last logged

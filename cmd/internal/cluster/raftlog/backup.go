@@ -16,9 +16,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -34,7 +34,7 @@ func (l *Log) Backup(ctx context.Context, w io.Writer) error {
 	}
 	defer from.Close()
 	if err := snapshotfile.NameCluster(w, from, l.Cluster()); err != nil {
-		return orrery.Errorf(orrery.Unavailable, "back up the state: %v", err)
+		return check.Errorf(check.Unavailable, "back up the state: %v", err)
 	}
 	return nil
 }
@@ -127,7 +127,7 @@ func (t Terms) adapt(backup *store.State, as store.Raised, with restore.Options)
 func (l *Log) Restore(ctx context.Context, r io.Reader, terms Terms) (done store.Restoration, err error) {
 	const what = "restore the state"
 	if !l.replacing.CompareAndSwap(false, true) { // two would choose the same index
-		return done, orrery.Errorf(orrery.Unavailable, "%s: another restore is in progress", what)
+		return done, check.Errorf(check.Unavailable, "%s: another restore is in progress", what)
 	}
 	started := false
 	end := func() {
@@ -157,7 +157,7 @@ func (l *Log) Restore(ctx context.Context, r io.Reader, terms Terms) (done store
 	}
 	l.refuseProposals(true) // a due time that fired from now on would fire again in the restored state
 	if err := l.do(ctx, l.flush); err != nil {
-		return done, orrery.Errorf(orrery.Unavailable, "%s: %v", what, err)
+		return done, check.Errorf(check.Unavailable, "%s: %v", what, err)
 	}
 	as, err := l.readCurrent(ctx, what)
 	if err != nil {
@@ -208,7 +208,7 @@ func restorable(state *store.State) (*raft.SnapshotMeta, *bytes.Buffer) {
 func (l *Log) PlanRestore(ctx context.Context, r io.Reader, terms Terms) (store.Restoration, error) {
 	const what = "plan a restore"
 	if !l.replacing.CompareAndSwap(false, true) { // each needs the memory of two states
-		return store.Restoration{}, orrery.Errorf(orrery.Unavailable, "%s: another restore is in progress", what)
+		return store.Restoration{}, check.Errorf(check.Unavailable, "%s: another restore is in progress", what)
 	}
 	defer l.replacing.Store(false)
 	backup, _, err := l.readBackup(what, r)
@@ -234,7 +234,7 @@ func (l *Log) PlanRestore(ctx context.Context, r io.Reader, terms Terms) (store.
 // readBackup returns the state in a snapshot, and the term in which this server leads.
 func (l *Log) readBackup(what string, r io.Reader) (backup *store.State, term uint64, err error) {
 	if term = l.leaderTerm(); term == 0 {
-		return nil, 0, orrery.Errorf(orrery.Unavailable, "%s: this server is not the leader", what)
+		return nil, 0, check.Errorf(check.Unavailable, "%s: this server is not the leader", what)
 	}
 	backup, err = readState(r)
 	return backup, term, err
@@ -371,7 +371,7 @@ func readPeers(path, self string, address raft.ServerAddress) (peers raft.Config
 	}
 	if err != nil {
 		own, _ := json.Marshal([]map[string]any{{"id": self, "address": address}})
-		return peers, orrery.Invalidf(`%s: %v: want [{"id": member, "address": "host:port"}, …], such as %s`,
+		return peers, check.Invalidf(`%s: %v: want [{"id": member, "address": "host:port"}, …], such as %s`,
 			path, err, own)
 	}
 	for _, s := range servers {

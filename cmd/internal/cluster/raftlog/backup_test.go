@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/raft"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -77,7 +77,7 @@ func TestConcurrentRestores(t *testing.T) {
 		}})
 	}()
 	c.reaches("the end of both", func() bool { return len(done) == 1 })
-	if err := <-done; err != nil || orrery.CodeOf(other) != orrery.Unavailable {
+	if err := <-done; err != nil || check.CodeOf(other) != check.Unavailable {
 		t.Errorf("restores at once: %v and %v, want one alone to be refused", err, other)
 	}
 	b.setPaused(t, states, false)
@@ -151,7 +151,7 @@ func TestPeersFile(t *testing.T) {
 		"cut short": {`[{"id": "s1"`, "unexpected end"},
 	} {
 		_, err := read(c.data)
-		if orrery.CodeOf(err) != orrery.Invalid ||
+		if check.CodeOf(err) != check.Invalid ||
 			!strings.Contains(err.Error(), c.want) ||
 			!strings.HasSuffix(err.Error(), `such as [{"address":"10.0.0.1:6868","id":"s1"}]`) {
 			t.Errorf("%s: %v\nwant %s, and what to write", name, err, c.want)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // testStall replaces health.Stall.
@@ -137,7 +137,7 @@ func TestAHandoverThatFailsNamesTheDisk(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()
 	err := l.HandOver(ctx)
-	if orrery.CodeOf(err) != orrery.Unavailable || !strings.Contains(fmt.Sprint(err), "its disk hangs") {
+	if check.CodeOf(err) != check.Unavailable || !strings.Contains(fmt.Sprint(err), "its disk hangs") {
 		t.Errorf("the handover ended with %v", err)
 	}
 }

@@ -13,8 +13,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -220,8 +220,8 @@ func (l *Log) wasStuck() bool {
 	return time.Now().Before(l.sitOutUntil)
 }
 
-// check is a pending quorum check.
-type check struct {
+// quorumCheck is a pending quorum check.
+type quorumCheck struct {
 	seq   uint64
 	began time.Time
 }
@@ -234,7 +234,7 @@ func (l *Log) Verify(seq, term uint64) {
 		l.verified(seq, false)
 		return
 	}
-	l.checks = append(l.checks, check{seq, time.Now()})
+	l.checks = append(l.checks, quorumCheck{seq, time.Now()})
 	l.confirm()
 	wake(l.heartbeat)
 }
@@ -360,14 +360,14 @@ func (l *Log) HandOver(ctx context.Context) error {
 		case leader != "" && leader != l.cfg.Self:
 			return nil
 		case err != nil && l.hangs():
-			return orrery.Errorf(orrery.Unavailable,
+			return check.Errorf(check.Unavailable,
 				"%s still leads: its disk hangs, and too few other servers can write to elect a successor", l.cfg.Self)
 		case err != nil:
-			return orrery.Errorf(orrery.Unavailable, "%s still leads: no other server has taken over", l.cfg.Self)
+			return check.Errorf(check.Unavailable, "%s still leads: no other server has taken over", l.cfg.Self)
 		}
 		open := l.sleep(returnPoll)
 		if !open || ctx.Err() != nil {
-			return orrery.Errorf(orrery.Unknown, "%s has stepped down, but knows no new leader yet", l.cfg.Self)
+			return check.Errorf(check.Unknown, "%s has stepped down, but knows no new leader yet", l.cfg.Self)
 		}
 	}
 	return nil

@@ -171,8 +171,8 @@ type Log struct {
 	appendTook     map[raft.ServerID]time.Duration // how long the latest acknowledged ones took
 	transfers      map[raft.ServerID]transferStart
 	ballots        map[raft.ServerID]ballot
-	sitOutUntil    time.Time // see stuck
-	checks         []check   // oldest first
+	sitOutUntil    time.Time     // see stuck
+	checks         []quorumCheck // oldest first
 
 	lastID           uint64 // of snapshots taken and restored
 	taking           *pendingSnapshot

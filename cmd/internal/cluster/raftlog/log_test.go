@@ -22,8 +22,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -327,10 +327,10 @@ func TestRemovePeer(t *testing.T) {
 		c.reaches("an answer", func() bool { return len(done) == 1 })
 		return <-done
 	}
-	if err := remove(lead, "nobody"); orrery.CodeOf(err) != orrery.NotFound {
+	if err := remove(lead, "nobody"); check.CodeOf(err) != check.NotFound {
 		t.Errorf("an unknown server: %v", err)
 	}
-	if err := remove(1-lead, c.servers[lead].name); orrery.CodeOf(err) != orrery.Unavailable {
+	if err := remove(1-lead, c.servers[lead].name); check.CodeOf(err) != check.Unavailable {
 		t.Errorf("asked of a follower: %v", err)
 	}
 	for _, s := range c.servers { // gossip does not bring it back
@@ -339,7 +339,7 @@ func TestRemovePeer(t *testing.T) {
 	if err := remove(lead, c.servers[1-lead].name); err != nil {
 		t.Errorf("the other one: %v", err)
 	}
-	if err := remove(lead, c.servers[lead].name); orrery.CodeOf(err) != orrery.Invalid {
+	if err := remove(lead, c.servers[lead].name); check.CodeOf(err) != check.Invalid {
 		t.Errorf("the last one: %v", err)
 	}
 }
@@ -649,7 +649,7 @@ func TestBackupIsRestored(t *testing.T) {
 			err := do("the restore of a damaged backup", func(l *Log) error {
 				return restoreInto(ctx, l, bytes.NewReader(damaged))
 			})
-			if orrery.CodeOf(err) != orrery.Invalid ||
+			if check.CodeOf(err) != check.Invalid ||
 				!strings.Contains(err.Error(), "unexpected data after the trailer") {
 				t.Errorf("a damaged backup: %v", err)
 			}
@@ -693,7 +693,7 @@ func TestOnlyTheLeaderRestores(t *testing.T) {
 	c, b := begin(t, 3, 3, false, func(cfg *Config) { cfg.tune = steady })
 	lead := b.leader()
 	err := restoreInto(t.Context(), c.servers[(lead+1)%3].log, strings.NewReader(""))
-	if orrery.CodeOf(err) != orrery.Unavailable {
+	if check.CodeOf(err) != check.Unavailable {
 		t.Errorf("a follower restores: %v", err)
 	}
 }
@@ -819,7 +819,7 @@ func TestSnapshotThatTheStoreRefuses(t *testing.T) {
 	c.deliver = func(i int, msg any) {
 		if m, ok := msg.(store.Restore); ok {
 			_, _ = io.Copy(io.Discard, m.From)
-			s.log.Restored(m.ID, orrery.Invalidf("snapshot format 2, this version reads up to 1"))
+			s.log.Restored(m.ID, check.Invalidf("snapshot format 2, this version reads up to 1"))
 			return
 		}
 		plain(i, msg)

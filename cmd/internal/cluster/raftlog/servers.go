@@ -13,7 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // Server is a server according to gossip.
@@ -288,10 +288,10 @@ func (l *Log) Peers() []Peer {
 // Unknown if the outcome is unknown. See [Log.Reconcile] for when the server is added again.
 func (l *Log) RemovePeer(ctx context.Context, id string) error {
 	if !slices.ContainsFunc(l.configuration().Servers, func(s raft.Server) bool { return string(s.ID) == id }) {
-		return orrery.Errorf(orrery.NotFound, "remove raft server %q: no such server", id)
+		return check.Errorf(check.NotFound, "remove raft server %q: no such server", id)
 	}
 	if slices.Equal(l.Servers(), []string{id}) {
-		return orrery.Invalidf("remove raft server %q: it is the only voter", id)
+		return check.Invalidf("remove raft server %q: it is the only voter", id)
 	}
 	return withCode("remove raft server "+id, l.do(ctx, func() error {
 		return l.raft.RemoveServer(raft.ServerID(id), 0, configTimeout).Error()
@@ -300,16 +300,16 @@ func (l *Log) RemovePeer(ctx context.Context, id string) error {
 
 // withCode adds codes to raft's errors.
 func withCode(what string, err error) error {
-	code := orrery.Unavailable
+	code := check.Unavailable
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, raft.ErrLeadershipLost),
 		errors.Is(err, raft.ErrAbortedByRestore), errors.Is(err, raft.ErrRaftShutdown),
 		errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		code = orrery.Unknown
+		code = check.Unknown
 	}
-	return orrery.Errorf(code, "%s: %v", what, err)
+	return check.Errorf(code, "%s: %v", what, err)
 }
 
 // Servers implements [store.Log].

@@ -4,9 +4,10 @@ import (
 	"maps"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -17,7 +18,7 @@ func TestKeysAreUniqueAmongClusters(t *testing.T) {
 		return &orrerypb.RunAttempt{
 			Cluster: cluster,
 			Job:     "a",
-			Attempt: wire.FromAttempt(orrery.AttemptID{Execution: 1, N: n}, 7),
+			Attempt: wire.FromAttempt(execution.AttemptID{Execution: 1, N: n}, 7),
 		}
 	}
 	for _, c := range []struct {
@@ -30,7 +31,7 @@ func TestKeysAreUniqueAmongClusters(t *testing.T) {
 		{run("", 1), "1.0.1", "a//1.0", "1.0.1"}, // of an older leader
 	} {
 		i := task.IdentityOf(c.run)
-		got := i.Key(orrery.KeyOfAttempt)
+		got := i.Key(option.KeyOfAttempt)
 		if got != c.attempt || task.MessageID(c.run) != c.all ||
 			maps.Collect(i.Headers())["Idempotency-Key"] != c.header {
 			t.Errorf("%v: %s, %s, %s", c.run, got, task.MessageID(c.run), maps.Collect(i.Headers())["Idempotency-Key"])
@@ -39,8 +40,8 @@ func TestKeysAreUniqueAmongClusters(t *testing.T) {
 			"url":            "http://127.0.0.1/",
 			"idempotencyKey": "execution",
 		}))
-		if err != nil || call.Header.Get("Idempotency-Key") != i.Key(orrery.KeyOfExecution) ||
-			"a//"+i.Key(orrery.KeyOfExecution) != c.all {
+		if err != nil || call.Header.Get("Idempotency-Key") != i.Key(option.KeyOfExecution) ||
+			"a//"+i.Key(option.KeyOfExecution) != c.all {
 			t.Errorf("%v: for all attempts %s, %v", c.run, call.Header.Get("Idempotency-Key"), err)
 		}
 	}

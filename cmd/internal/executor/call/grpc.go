@@ -36,12 +36,13 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 	"google.golang.org/protobuf/types/dynamicpb"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/tlssession"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -51,17 +52,17 @@ const maxMessage = 4 << 20
 // grpcCall contains the parsed options of a gRPC call. Each call has its own connection, and
 // requests the method's descriptor again, as the server may have been upgraded.
 type grpcCall struct {
-	orrery.Call
+	option.Call
 	body        string
 	jobMetadata metadata.MD // the job's
 	allMetadata metadata.MD // including the attempt's identity
 	protoset    *descriptorpb.FileDescriptorSet
 	security    credentials.TransportCredentials
-	expect      orrery.Codes
+	expect      option.Codes
 	expectText  string
 }
 
-var grpcOptions, _ = orrery.ExecutorOptions(orrery.ExecutorGRPC)
+var grpcOptions, _ = option.OfExecutor(option.ExecutorGRPC)
 
 // grpcExecutor is the grpc executor. Its calls share TLS sessions. The zero value is ready for use.
 type grpcExecutor struct {
@@ -84,7 +85,7 @@ func (e *grpcExecutor) plan(run *orrerypb.RunAttempt, s *supervisorpb.Settings) 
 	secure := o.Switch("tlsEnable") || files.IsSet()
 	err := o.Err()
 	if err == nil {
-		c.Call, err = orrery.ParseCall(target)
+		c.Call, err = option.ParseCall(target)
 		err = optionError("url", err)
 	}
 	if err == nil {
@@ -110,7 +111,7 @@ func optionError(option string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return orrery.Invalidf("%s: %v", option, err)
+	return check.Invalidf("%s: %v", option, err)
 }
 
 func resumingTLS(config *tls.Config) credentials.TransportCredentials {
@@ -119,7 +120,7 @@ func resumingTLS(config *tls.Config) credentials.TransportCredentials {
 }
 
 // metadataOf decodes the values of names that end in -bin, as gRPC requires.
-func metadataOf(headers []orrery.Pair) (metadata.MD, error) {
+func metadataOf(headers []option.Pair) (metadata.MD, error) {
 	all := metadata.MD{}
 	for _, h := range headers {
 		name, value := strings.ToLower(h.Name), h.Value
@@ -244,7 +245,7 @@ func (c *grpcCall) checkStatus(end error, out *task.Output) error {
 		end = nil
 	}
 	s := status.Convert(end)
-	name, text := orrery.StatusName(int(s.Code())), ""
+	name, text := option.StatusName(int(s.Code())), ""
 	if s.Message() != "" {
 		text = ": " + s.Message()
 	}
@@ -477,7 +478,7 @@ func (r *reflection) unknownService(service string) error {
 }
 
 // findMethod finds the method to call.
-func findMethod(files *protoregistry.Files, call orrery.Call) (protoreflect.MethodDescriptor, error) {
+func findMethod(files *protoregistry.Files, call option.Call) (protoreflect.MethodDescriptor, error) {
 	found, _ := files.FindDescriptorByName(protoreflect.FullName(call.Service))
 	service, ok := found.(protoreflect.ServiceDescriptor)
 	var known []string
@@ -502,7 +503,7 @@ func findMethod(files *protoregistry.Files, call orrery.Call) (protoreflect.Meth
 
 func notFoundError(what, name string, known []string) error {
 	slices.Sort(known)
-	if near := orrery.Nearest(name, known); near != "" {
+	if near := check.Nearest(name, known); near != "" {
 		return fmt.Errorf("unknown %s; did you mean %s?", what, near)
 	}
 	if len(known) == 0 {

@@ -3,8 +3,8 @@ package call
 import (
 	"regexp"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/call/httppool"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // httpExecutor is the http executor. It has what calls share. The zero value is ready for use.
@@ -14,7 +14,7 @@ type httpExecutor struct {
 }
 
 // expectBody returns that option compiled; nil: it is not set, or o has an error.
-func (c *httpExecutor) expectBody(o *orrery.OptionValues) *regexp.Regexp {
+func (c *httpExecutor) expectBody(o *option.Values) *regexp.Regexp {
 	if !o.Has("expectBody") {
 		return nil
 	}

@@ -13,8 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -23,7 +24,7 @@ import (
 func postTo(t testing.TB, s *httptest.Server) *orrerypb.RunAttempt {
 	t.Cleanup(s.Close)
 	return &orrerypb.RunAttempt{
-		Cluster: "c1", Job: "a", Attempt: wire.FromAttempt(orrery.AttemptID{Execution: 1, N: 1}, 7),
+		Cluster: "c1", Job: "a", Attempt: wire.FromAttempt(execution.AttemptID{Execution: 1, N: 1}, 7),
 		ExecutorConfig: map[string]string{
 			"url": s.URL, "method": "POST", "body": `{"report": "daily"}`, "tlsRootCAsFile": caFileOf(t, s),
 			"headers": `["Content-Type: application/json"]`,
@@ -63,7 +64,7 @@ func TestASessionIsResumedOnlyWithTheSameOptionsFilesAndScope(t *testing.T) {
 	s := httptest.NewTLSServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		resumed.Store(r.TLS.DidResume)
 	}))
-	planner, run := Executors()[orrery.ExecutorHTTP], postTo(t, s)
+	planner, run := Executors()[option.ExecutorHTTP], postTo(t, s)
 	mustSucceed(t, planner, run)
 	for name, change := range map[string]func(){
 		"no verification": func() { run.ExecutorConfig["tlsNoVerifyPeer"] = "true" },
@@ -89,7 +90,7 @@ func TestOnlyKeepAliveLetsAPostReuseAConnection(t *testing.T) {
 			id, _ := r.TLS.ExportKeyingMaterial("connection", nil, 16)
 			from <- string(id)
 		}))
-		planner, run := Executors()[orrery.ExecutorHTTP], postTo(t, s)
+		planner, run := Executors()[option.ExecutorHTTP], postTo(t, s)
 		run.ExecutorConfig["keepAlive"] = keepAlive
 		connections := map[string]bool{}
 		for range cap(from) {
@@ -122,7 +123,7 @@ func BenchmarkHTTPS(b *testing.B) {
 			}))
 			s.EnableHTTP2 = c.http2
 			s.StartTLS()
-			planner, run := Executors()[orrery.ExecutorHTTP], postTo(b, s)
+			planner, run := Executors()[option.ExecutorHTTP], postTo(b, s)
 			maps.Copy(run.ExecutorConfig, c.options)
 			mustSucceed(b, planner, run) // the full handshake
 			b.ReportAllocs()

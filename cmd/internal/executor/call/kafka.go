@@ -17,14 +17,14 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-var kafkaOptions, _ = orrery.ExecutorOptions(orrery.ExecutorKafka)
+var kafkaOptions, _ = option.OfExecutor(option.ExecutorKafka)
 
 // kafkaMessage is a record for a topic.
 type kafkaMessage struct {

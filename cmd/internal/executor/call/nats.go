@@ -14,13 +14,13 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-var natsOptions, _ = orrery.ExecutorOptions(orrery.ExecutorNATS)
+var natsOptions, _ = option.OfExecutor(option.ExecutorNATS)
 
 // natsMessage is a message for a subject. It has its own connection.
 type natsMessage struct {

@@ -12,13 +12,13 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-var rabbitMQOptions, _ = orrery.ExecutorOptions(orrery.ExecutorRabbitMQ)
+var rabbitMQOptions, _ = option.OfExecutor(option.ExecutorRabbitMQ)
 
 // rabbitMQMessage is a message to a queue or an exchange.
 type rabbitMQMessage struct {

@@ -8,11 +8,11 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/health"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -73,7 +73,7 @@ func (c *container) starter(run func() task.Exit) func(*task.Output, func(task.E
 }
 
 // run creates and starts the container, and returns how it ended.
-func (c *container) run(j job) task.Exit {
+func (c *container) run(j parsedJob) task.Exit {
 	c.absent = true
 	if err := c.ensureImage(c.Termed, j); err != nil {
 		return c.notStarted("get the image "+j.Image, err)
@@ -93,7 +93,7 @@ func (c *container) run(j job) task.Exit {
 	}
 	c.prepareResults()
 	if err := j.items.Write(c.out, c.writeItems); err != nil {
-		return c.notStarted("write $"+jobs.ItemsVariable, err)
+		return c.notStarted("write $"+job.ItemsVariable, err)
 	}
 	output, err := c.attach(j.payload)
 	if err != nil {
@@ -113,7 +113,7 @@ const refusalPause = time.Second
 // notStarted returns the result of a container that has certainly not run, because a step has failed with err.
 func (c *container) notStarted(step string, err error) task.Exit {
 	e := task.Exit{
-		Reason:  orrery.ReasonStartFailed,
+		Reason:  execution.ReasonStartFailed,
 		Code:    task.ExitNotStarted,
 		Step:    step,
 		Message: step + ": " + err.Error(),
@@ -165,13 +165,15 @@ func (c *container) follow(attached io.ReadCloser) task.Exit {
 		switch {
 		case err != nil:
 			return task.Exit{
-				Reason:  orrery.ReasonRestarted,
+				Reason:  execution.ReasonRestarted,
 				Message: "its container " + c.name + " is gone, or was never created",
 			}
 		case !found.ended():
 			time.Sleep(retryInterval)
 		case found.State.StartedAt.IsZero():
-			return task.Exit{Reason: orrery.ReasonRestarted, Message: "its container " + c.name + " was never started"}
+			return task.Exit{
+				Reason: execution.ReasonRestarted, Message: "its container " + c.name + " was never started",
+			}
 		default:
 			return c.exit(found, watched)
 		}

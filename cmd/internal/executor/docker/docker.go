@@ -21,15 +21,15 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/diskqueue"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-var options, _ = orrery.ExecutorOptions(orrery.ExecutorDocker)
+var options, _ = option.OfExecutor(option.ExecutorDocker)
 
 // spec is the engine's description of a container.
 type spec struct {
@@ -48,8 +48,8 @@ type spec struct {
 	}
 }
 
-// job contains the parsed options of an attempt.
-type job struct {
+// parsedJob contains the parsed options of an attempt.
+type parsedJob struct {
 	spec
 	pull, login string
 	payload     []byte // nil: none
@@ -96,20 +96,20 @@ func (x *Executor) Resume(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (t
 }
 
 func containerOf(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (*container, error) {
-	name := "orrery-" + task.IdentityOf(run).Key(orrery.KeyOfAttempt)
+	name := "orrery-" + task.IdentityOf(run).Key(option.KeyOfAttempt)
 	return newContainer(access{Docker: s.GetDocker(), RunAs: s.GetRunAs()}, name, run)
 }
 
-func parseJob(run *orrerypb.RunAttempt, o *orrery.OptionValues) (job, error) {
+func parseJob(run *orrerypb.RunAttempt, o *option.Values) (parsedJob, error) {
 	if err := options.Check(map[string]string{"image": o.Text("image"), "login": o.Text("login")}); err != nil {
 		// Now with their values filled in.
-		return job{}, err
+		return parsedJob{}, err
 	}
 	items, err := task.ItemsOf(run)
 	if err != nil {
-		return job{}, err
+		return parsedJob{}, err
 	}
-	j := job{
+	j := parsedJob{
 		spec:    spec{Image: o.Text("image"), WorkingDir: o.Text("cwd"), User: o.Text("user")},
 		pull:    o.Word("pull"),
 		login:   o.Text("login"),
@@ -133,7 +133,7 @@ func parseJob(run *orrerypb.RunAttempt, o *orrery.OptionValues) (job, error) {
 	// Before env, which may have secrets.
 	program, err := task.ReadProgram(run, o, env.Get)
 	if err != nil {
-		return job{}, err
+		return parsedJob{}, err
 	}
 	j.Entrypoint = program.Entrypoint
 	j.Cmd = program.Args
@@ -147,29 +147,29 @@ func parseJob(run *orrerypb.RunAttempt, o *orrery.OptionValues) (job, error) {
 }
 
 // nameFiles sets the variables with the paths of the attempt's files.
-func (j job) nameFiles(env *task.Variables) {
-	env.Set(orrery.ResultsVariable, resultsFile)
+func (j parsedJob) nameFiles(env *task.Variables) {
+	env.Set(job.ResultsVariable, resultsFile)
 	if j.items.Offered {
-		env.Set(jobs.ItemsVariable, itemsFile)
+		env.Set(job.ItemsVariable, itemsFile)
 	}
 }
 
 // chooseProgram gives a command such as exit 1 to the shell, unless there is an entrypoint to take it.
-func (e engine) chooseProgram(ctx context.Context, j *job) error {
+func (e engine) chooseProgram(ctx context.Context, j *parsedJob) error {
 	if j.script == "" || j.Entrypoint != nil {
 		return nil
 	}
 	var image struct{ Config struct{ Entrypoint []string } }
 	err := e.call(ctx, "GET", "/images/"+j.Image+"/json", nil, &image)
 	if strings.Join(image.Config.Entrypoint, "") == "" {
-		j.Entrypoint = []string{orrery.DefaultShell}
+		j.Entrypoint = []string{option.DefaultShell}
 		j.Cmd = []string{"-c", j.script}
 	}
 	return err
 }
 
 // ensureImage pulls the job's image if its option pull says so.
-func (e engine) ensureImage(ctx context.Context, j job) error {
+func (e engine) ensureImage(ctx context.Context, j parsedJob) error {
 	if j.pull != "always" {
 		err := e.call(ctx, "GET", "/images/"+j.Image+"/json", nil, nil)
 		// Podman cannot describe it yet.

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // Socket returns the path in an engine's address, which is the setting docker. The error has code
@@ -22,7 +22,7 @@ import (
 func Socket(address string) (string, error) {
 	path := strings.TrimPrefix(address, "unix://")
 	if !strings.HasPrefix(path, "/") {
-		return "", orrery.Invalidf(
+		return "", check.Invalidf(
 			"docker %q: expected the socket of Docker or Podman on this machine, such as unix:///run/docker.sock",
 			address,
 		)

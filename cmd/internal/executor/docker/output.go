@@ -154,7 +154,7 @@ type place struct {
 var errUnmasked = errors.New("the supervisor was restarted, and can no longer mask the secret in payload")
 
 // locateSecrets returns the value of secretsLabel.
-func locateSecrets(secrets map[string]string, j job) string {
+func locateSecrets(secrets map[string]string, j parsedJob) string {
 	places := []place{}
 next:
 	for _, secret := range secrets {

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // sink is an archive that only counts writes.
@@ -37,7 +37,7 @@ func BenchmarkShortResponses(b *testing.B) {
 	}
 	s.packer.keepFileOpen(true) // as Run does
 	defer s.packer.keepFileOpen(false)
-	result := orrery.Result{Output: bytes.Repeat([]byte("0123456789"), 20), Finished: time.Now()}
+	result := execution.Result{Output: bytes.Repeat([]byte("0123456789"), 20), Finished: time.Now()}
 	for a := id; b.Loop(); a.Execution++ {
 		s.Started(a, 0, time.Now())
 		s.Ended(a, result)

@@ -11,8 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 const (
@@ -26,11 +27,11 @@ const (
 	maxShelfPages = 4
 )
 
-var errTooMuch = orrery.Invalidf("the archive has too much output of these executions: expected a smaller range of ids")
+var errTooMuch = check.Invalidf("the archive has too much output of these executions: expected a smaller range of ids")
 
 // Stored is an attempt with output in the archive. A remote worker may claim any attempt.
 type Stored struct {
-	ID orrery.AttemptID
+	ID execution.AttemptID
 	Origin
 }
 
@@ -41,8 +42,8 @@ type Found struct {
 }
 
 // Find returns the attempts of the executions from low to high that have output in the archive, on any member. It takes
-// a few requests for each member. The error is orrery.Invalid if there are too many.
-func (r *Reader) Find(ctx context.Context, low, high orrery.ExecutionID) (Found, error) {
+// a few requests for each member. The error is check.Invalid if there are too many.
+func (r *Reader) Find(ctx context.Context, low, high execution.ID) (Found, error) {
 	folders, err := r.archive.List(ctx, root)
 	if err != nil {
 		return Found{}, err
@@ -60,8 +61,8 @@ func (r *Reader) Find(ctx context.Context, low, high orrery.ExecutionID) (Found,
 }
 
 // Locate returns where the output of an attempt is, or for the number 0 that of the part's latest attempt. The error is
-// orrery.NotFound if the archive has none.
-func (r *Reader) Locate(ctx context.Context, a orrery.AttemptID) (latest Stored, err error) {
+// check.NotFound if the archive has none.
+func (r *Reader) Locate(ctx context.Context, a execution.AttemptID) (latest Stored, err error) {
 	execution, _ := r.executions.at(fmt.Sprint(a.Execution))
 	var found Found
 	for _, since := range []time.Time{lately(), time.Now()} {
@@ -82,7 +83,7 @@ func (r *Reader) Locate(ctx context.Context, a orrery.AttemptID) (latest Stored,
 // finder is one call of Find.
 type finder struct {
 	*Reader
-	low, high orrery.ExecutionID
+	low, high execution.ID
 
 	foundMu sync.Mutex
 	found   map[Stored]bool
@@ -127,7 +128,7 @@ func (f *finder) search(ctx context.Context, on Origin) error {
 	}
 	return inParallel(ctx, packs, func(ctx context.Context, name packName) error {
 		if name.first == name.last {
-			return f.add(on, []orrery.AttemptID{name.first}, nil)
+			return f.add(on, []execution.AttemptID{name.first}, nil)
 		}
 		p, err := f.readPack(ctx, on, name)
 		if err != nil && !concernsObject(err) {
@@ -157,7 +158,7 @@ func (f *finder) packsOf(ctx context.Context, on Origin) (names []packName, _ er
 	return names, err
 }
 
-func (f *finder) add(on Origin, ids []orrery.AttemptID, unread error) error {
+func (f *finder) add(on Origin, ids []execution.AttemptID, unread error) error {
 	f.foundMu.Lock()
 	defer f.foundMu.Unlock()
 	f.unread = cmp.Or(f.unread, unread)
@@ -174,13 +175,13 @@ func (f *finder) add(on Origin, ids []orrery.AttemptID, unread error) error {
 
 // rangesOnShelf returns the ranges that an attempt had lately, or nil if they are not known. From the second output of
 // a shelf on, it expects a search, and lists all of them at once.
-func (r *Reader) rangesOnShelf(ctx context.Context, on Origin, a orrery.AttemptID) []rangeName {
+func (r *Reader) rangesOnShelf(ctx context.Context, on Origin, a execution.AttemptID) []rangeName {
 	low := a.Execution - a.Execution%shelfSize
 	listing, again := r.ranges.at(fmt.Sprint(on.folder(), low))
 	if !again {
 		return nil
 	}
-	ranges, _ := listing.get(ctx, lately(), func() (map[orrery.AttemptID][]rangeName, error) {
+	ranges, _ := listing.get(ctx, lately(), func() (map[execution.AttemptID][]rangeName, error) {
 		ctx, cancel := context.WithTimeout(ctx, shelfTimeout)
 		defer cancel()
 		ranges, _ := r.walkRanges(ctx, on, low, low+shelfSize-1, maxShelfPages) // the rest is listed one by one
@@ -194,9 +195,9 @@ const shelfTimeout = 3 * time.Second
 
 // walkRanges returns the ranges of the executions from low to high. After an error, it returns some of them.
 func (r *Reader) walkRanges(
-	ctx context.Context, on Origin, low, high orrery.ExecutionID, pages int,
-) (map[orrery.AttemptID][]rangeName, error) {
-	ranges := map[orrery.AttemptID][]rangeName{}
+	ctx context.Context, on Origin, low, high execution.ID, pages int,
+) (map[execution.AttemptID][]rangeName, error) {
+	ranges := map[execution.AttemptID][]rangeName{}
 	err := r.walk(ctx, on.folder(), numbers{uint64(low), uint64(high)}, pages, func(object string) {
 		attempt, file, _ := strings.Cut(object, "/")
 		id, isAttempt := parseAttempt(attempt)

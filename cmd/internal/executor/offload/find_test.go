@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 func TestOutputIsFoundOnAnyMember(t *testing.T) {
@@ -13,7 +13,7 @@ func TestOutputIsFoundOnAnyMember(t *testing.T) {
 	origins := []Origin{{Member: "w1"}, {"w1", 7}, {"w1", 70}, {"a b", 9}}
 	var all []Stored
 	for i := range 5000 {
-		s := Stored{orrery.AttemptID{Execution: orrery.ExecutionID(i + 1), N: 1}, origins[i%len(origins)]}
+		s := Stored{execution.AttemptID{Execution: execution.ID(i + 1), N: 1}, origins[i%len(origins)]}
 		name := s.folderOf(s.ID) + span{0, 1}.name()
 		if i%11 == 0 {
 			name = s.folder() + packName{s.ID, s.ID, hashOf(nil)}.String()
@@ -22,7 +22,7 @@ func TestOutputIsFoundOnAnyMember(t *testing.T) {
 		all = append(all, s)
 	}
 	r := NewReader(t.TempDir(), m)
-	for _, ids := range [][2]orrery.ExecutionID{{1, math.MaxUint64}, {4, 4}, {12, 12}, {990, 1010}, {1000, 4999}} {
+	for _, ids := range [][2]execution.ID{{1, math.MaxUint64}, {4, 4}, {12, 12}, {990, 1010}, {1000, 4999}} {
 		found, err := r.Find(t.Context(), ids[0], ids[1])
 		if want := all[ids[0]-1 : min(ids[1], 5000)]; !slices.Equal(found.Attempts, want) || err != nil {
 			t.Errorf("%v: %d attempts, want %d: %v", ids, len(found.Attempts), len(want), err)

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // The Executor calls Started, and each request to the API calls Backlog. A named pipe stands in for a disk that hangs.
@@ -17,7 +17,7 @@ func TestStartedAndBacklogDoNotWaitForAWrite(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	id := orrery.AttemptID{Execution: 1}
+	id := execution.AttemptID{Execution: 1}
 	if _, err := s.packer.add(id, object{}); err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +35,7 @@ func TestStartedAndBacklogDoNotWaitForAWrite(t *testing.T) {
 	defer io.Copy(io.Discard, pipe)
 	backlog := make(chan Backlog, 1)
 	go func() {
-		s.Started(orrery.AttemptID{Execution: 2}, 0, time.Now())
+		s.Started(execution.AttemptID{Execution: 2}, 0, time.Now())
 		backlog <- s.Backlog()
 	}()
 	select {

@@ -5,8 +5,8 @@ import (
 	"io"
 	"path"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // KeepingRanges returns an archive in which no range replaces another, for the server's end of the relay. It takes a
@@ -21,7 +21,7 @@ func (k keeper) Put(ctx context.Context, name string, body io.ReadSeeker) error 
 	if !isRange {
 		return k.Guard.Put(ctx, name, body)
 	}
-	if err := k.Create(ctx, name, body); orrery.CodeOf(err) != orrery.Conflict {
+	if err := k.Create(ctx, name, body); check.CodeOf(err) != check.Conflict {
 		return err
 	}
 	if _, err := body.Seek(0, io.SeekStart); err != nil {

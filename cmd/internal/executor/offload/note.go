@@ -6,13 +6,13 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // note is how far the output of an attempt was sent. It is stored as the name of an empty file, which takes no space
 // on a full disk and changes atomically. Like the spool, it is not synced.
 type note struct {
-	id orrery.AttemptID
+	id execution.AttemptID
 
 	// sending is the next range; it is empty until its end is chosen. The end is noted before the range is sent,
 	// so that every try writes the same object.

@@ -20,10 +20,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // memory is an archive that can fail.
@@ -106,8 +107,8 @@ type world struct {
 }
 
 var (
-	id     = orrery.AttemptID{Execution: 42, N: 1}
-	cut    = orrery.Result{Truncated: true}
+	id     = execution.AttemptID{Execution: 42, N: 1}
+	cut    = execution.Result{Truncated: true}
 	errOff = errors.New("the bucket is away")
 )
 
@@ -164,7 +165,7 @@ func (w *world) write(text string, then time.Duration) {
 	synctest.Wait()
 }
 
-func (w *world) end(r orrery.Result) {
+func (w *world) end(r execution.Result) {
 	_, err := w.writer.Close()
 	w.must(err)
 	w.Ended(id, r)
@@ -241,7 +242,7 @@ func TestOutputIsSentEveryMinuteAndAtTheEnd(t *testing.T) {
 		}
 		w.writer.Write(spool.Stderr, []byte("three\xff"))
 		w.writer.Failed("exit status 1")
-		w.end(orrery.Result{})
+		w.end(execution.Result{})
 		if w.zcat() != "one\ntwo\nthree\xff" {
 			w.Errorf("at the end: %q", w.zcat())
 		}
@@ -250,11 +251,11 @@ func TestOutputIsSentEveryMinuteAndAtTheEnd(t *testing.T) {
 }
 
 func TestOutputIsSentWithAnyResult(t *testing.T) {
-	for name, result := range map[string]orrery.Result{
+	for name, result := range map[string]execution.Result{
 		"it fits":                {Output: []byte("exit status 1; output:\ntext\xff")},
-		"the record cuts it":     {Output: make([]byte, orrery.MaxOutputTail+1)},
+		"the record cuts it":     {Output: make([]byte, execution.MaxOutputTail+1)},
 		"the supervisor cut it":  cut,
-		"the supervisor is gone": {Reason: orrery.ReasonRestarted},
+		"the supervisor is gone": {Reason: execution.ReasonRestarted},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
@@ -441,7 +442,7 @@ func TestCopiesAreReusedAndBounded(t *testing.T) {
 		if files, _ := os.ReadDir(r.dir); len(files) != maxCopies {
 			w.Errorf("%d copies", len(files))
 		}
-		if _, err := r.Open(w.Context(), Origin{Member: "other"}, id, Period{}, nil); orrery.CodeOf(err) != orrery.NotFound {
+		if _, err := r.Open(w.Context(), Origin{Member: "other"}, id, Period{}, nil); check.CodeOf(err) != check.NotFound {
 			w.Errorf("without objects: %v", err)
 		}
 	})

@@ -5,10 +5,10 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // root is the folder of all output.
@@ -36,7 +36,7 @@ func (o Origin) folder() string {
 	return root + name + "/"
 }
 
-func (o Origin) folderOf(a orrery.AttemptID) string { return o.folder() + a.String() + "/" }
+func (o Origin) folderOf(a execution.AttemptID) string { return o.folder() + a.String() + "/" }
 
 // Policy returns what the member may do in the archive through a server. Each may write its own output. An ordinary
 // member also reads rows and output for its API; a remote worker reads nothing.
@@ -55,7 +55,7 @@ func (o Origin) accept(name string, data []byte) (string, error) {
 	own := Origin{Member: o.Member}.folder()
 	rest, ok := strings.CutPrefix(name, own)
 	if !ok {
-		return "", orrery.Errorf(orrery.Forbidden, "write %s: expected a name in %s", check.Quote(name), own)
+		return "", check.Errorf(check.Forbidden, "write %s: expected a name in %s", check.Quote(name), own)
 	}
 	attempt, file, _ := strings.Cut(rest, "/")
 	_, isAttempt := parseAttempt(attempt)
@@ -65,7 +65,7 @@ func (o Origin) accept(name string, data []byte) (string, error) {
 	var err error
 	switch {
 	case !isPack && !(isAttempt && (isRange || isMark)):
-		return "", orrery.Invalidf("write %s: expected ATTEMPT/FROM-TO.gz, an empty ATTEMPT/%s, or a pack",
+		return "", check.Invalidf("write %s: expected ATTEMPT/FROM-TO.gz, an empty ATTEMPT/%s, or a pack",
 			check.Quote(name), droppedName)
 	case o.Admission == 0: // trusted
 	case isPack:
@@ -76,12 +76,12 @@ func (o Origin) accept(name string, data []byte) (string, error) {
 		_, err = decode(s, data)
 	}
 	if err != nil {
-		return "", orrery.Invalidf("write %s: not a range or a pack of output: %v", name, err)
+		return "", check.Invalidf("write %s: not a range or a pack of output: %v", name, err)
 	}
 	return o.folder() + rest, nil
 }
 
-func parseAttempt(name string) (a orrery.AttemptID, ok bool) {
+func parseAttempt(name string) (a execution.AttemptID, ok bool) {
 	_, err := fmt.Sscanf(name, "%d.%d.%d", &a.Execution, &a.Slot, &a.N)
 	return a, err == nil && a.String() == name && a.Slot >= 0 && a.N > 0
 }

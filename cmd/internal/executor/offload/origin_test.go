@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 var remote = Origin{Member: "w1", Admission: 7}
@@ -60,8 +60,8 @@ func TestARemoteWorkerWritesOnlyItsOwnOutput(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := NewReader(t.TempDir(), &memory{objects: map[string][]byte{stored: good}})
-	for on, want := range map[Origin]orrery.Code{remote: "", {"w1", 6}: orrery.NotFound, {"w1", 0}: orrery.NotFound} {
-		if _, err := r.Open(t.Context(), on, id, Period{}, nil); orrery.CodeOf(err) != want {
+	for on, want := range map[Origin]check.Code{remote: "", {"w1", 6}: check.NotFound, {"w1", 0}: check.NotFound} {
+		if _, err := r.Open(t.Context(), on, id, Period{}, nil); check.CodeOf(err) != want {
 			t.Errorf("the output of %v: got %v, want %q", on, err, want)
 		}
 	}

@@ -13,8 +13,8 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 const (
@@ -33,18 +33,18 @@ type shelf uint64
 // shelfSize is chosen so that one request usually lists a shelf.
 const shelfSize = archive.WalkPage
 
-func shelfOf(id orrery.ExecutionID) shelf { return shelf(id / shelfSize) }
+func shelfOf(id execution.ID) shelf { return shelf(id / shelfSize) }
 
 // folder returns where the shelf's packs are, within the folder of a member.
 func (s shelf) folder() string { return fmt.Sprintf("%s%d/", packsFolder, s) }
 
-func compareAttempts(a, b orrery.AttemptID) int {
+func compareAttempts(a, b execution.AttemptID) int {
 	return cmp.Or(cmp.Compare(a.Execution, b.Execution), cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.N, b.N))
 }
 
 // packName names a pack by its lowest and highest attempt. With the hash of the object, no write replaces another.
 type packName struct {
-	first, last orrery.AttemptID
+	first, last execution.AttemptID
 	hash        string
 }
 
@@ -53,7 +53,7 @@ func (n packName) String() string {
 	return fmt.Sprintf("%s%v-%v-%s.jsonl.gz", shelfOf(n.first.Execution).folder(), n.first, n.last, n.hash)
 }
 
-func (n packName) mayHave(a orrery.AttemptID) bool {
+func (n packName) mayHave(a execution.AttemptID) bool {
 	return compareAttempts(n.first, a) <= 0 && compareAttempts(a, n.last) <= 0
 }
 
@@ -82,7 +82,7 @@ type packLine struct {
 	CreatedNs int64 `json:"created_ns,omitempty,string"` // likewise
 }
 
-func encodeLine(id orrery.AttemptID, o object) []byte {
+func encodeLine(id execution.AttemptID, o object) []byte {
 	l := packLine{Attempt: id.String(), Output: string(o.text), Table: o.table, CreatedNs: o.createdNs}
 	if !utf8.Valid(o.text) {
 		l.Raw = o.text
@@ -91,7 +91,7 @@ func encodeLine(id orrery.AttemptID, o object) []byte {
 	return append(line, '\n')
 }
 
-func decodeLine(line []byte) (orrery.AttemptID, content, error) {
+func decodeLine(line []byte) (execution.AttemptID, content, error) {
 	var l packLine
 	err := json.Unmarshal(line, &l)
 	id, ok := parseAttempt(l.Attempt)
@@ -107,7 +107,7 @@ func decodeLine(line []byte) (orrery.AttemptID, content, error) {
 
 // encodePack returns the pack of lines of one shelf, and how many it has. It leaves out those that are damaged.
 func encodePack(lines []byte) (name packName, data []byte, count int) {
-	var ids []orrery.AttemptID
+	var ids []execution.AttemptID
 	var packed bytes.Buffer
 	w := newCompressor(&packed) // a buffer never fails
 	defer compressors.Put(w)
@@ -126,7 +126,7 @@ func encodePack(lines []byte) (name packName, data []byte, count int) {
 }
 
 // pack has the valid line of each of its attempts.
-type pack map[orrery.AttemptID][]byte
+type pack map[execution.AttemptID][]byte
 
 var errPackName = errors.New("its content does not match its name")
 

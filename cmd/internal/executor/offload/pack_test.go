@@ -10,16 +10,17 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 const packEvery = 5 * time.Second
 
 // call ends an attempt that has no file, such as an HTTP call.
-func (w *world) call(execution int) {
-	a := orrery.AttemptID{Execution: orrery.ExecutionID(execution), N: 1}
-	w.Ended(a, orrery.Result{Output: fmt.Append(nil, "response ", execution), Finished: time.Now()})
+func (w *world) call(id int) {
+	a := execution.AttemptID{Execution: execution.ID(id), N: 1}
+	w.Ended(a, execution.Result{Output: fmt.Append(nil, "response ", id), Finished: time.Now()})
 	synctest.Wait()
 }
 
@@ -40,7 +41,7 @@ func TestShortOutputsShareRequests(t *testing.T) {
 		}
 		r := w.reader()
 		for i := 1000; i < 1000+calls; i += 13 {
-			a := orrery.AttemptID{Execution: orrery.ExecutionID(i), N: 1}
+			a := execution.AttemptID{Execution: execution.ID(i), N: 1}
 			o, err := r.OpenShort(w.Context(), Origin{Member: "w1"}, a, Period{})
 			w.must(err)
 			if text, _ := o.Tail(a, spool.Stdout, 100); string(text) != fmt.Sprint("response ", i) {
@@ -80,7 +81,7 @@ func TestPacksWaitThroughLostAnswersAndRestarts(t *testing.T) {
 func TestWhatAProcessorHasReplacedIsNotSent(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.write("private", 0)
-		w.end(orrery.Result{Output: []byte("output in the agent's log")})
+		w.end(execution.Result{Output: []byte("output in the agent's log")})
 		if text, _ := w.read(""); text != "output in the agent's log" {
 			w.Errorf("the archive has %q", text)
 		}
@@ -105,7 +106,7 @@ func TestADamagedPackIsNamedAndRefused(t *testing.T) {
 
 func TestANameThatIsTakenDoesNotStopTheSender(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.archive.fail(orrery.Errorf(orrery.Conflict, "it has other content"), false)
+		w.archive.fail(check.Errorf(check.Conflict, "it has other content"), false)
 		w.write("one\n", time.Minute)
 		w.archive.fail(nil, false)
 		w.write("two\n", 0)

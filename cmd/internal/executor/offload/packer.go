@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 const (
@@ -80,7 +80,7 @@ func newPacker(dir string, every time.Duration) (*packer, error) {
 }
 
 // add stores the whole output of an attempt. wake reports that it has begun or filled a draft.
-func (p *packer) add(id orrery.AttemptID, o object) (wake bool, _ error) {
+func (p *packer) add(id execution.AttemptID, o object) (wake bool, _ error) {
 	line, on := encodeLine(id, o), shelfOf(id.Execution)
 	p.writing.Lock()
 	defer p.writing.Unlock()

@@ -5,8 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -17,7 +18,7 @@ const (
 	rareSkew  = time.Minute // elsewhere: the output of a lost attempt has no other copy
 )
 
-var errOtherRun = orrery.Errorf(orrery.NotFound, "the archive has that of another run with this id")
+var errOtherRun = check.Errorf(check.NotFound, "the archive has that of another run with this id")
 
 // Period tells the output of an attempt from that of others with its id. The zero value admits any output.
 type Period struct {
@@ -42,7 +43,7 @@ func PeriodOf(x *orrerypb.ExecutionRecord, a *orrerypb.AttemptRecord, mayShareID
 	case !mayShareID, ended == 0:
 	case finished != 0:
 		p.toNs = max(finished+int64(timeSlack), ended)
-	case orrery.Reason(x.GetReason()) != orrery.ReasonRestored: // or else the former cluster may have run on
+	case execution.Reason(x.GetReason()) != execution.ReasonRestored: // or else the former cluster may have run on
 		p.toNs = ended + skew
 	}
 	return p

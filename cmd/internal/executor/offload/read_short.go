@@ -6,18 +6,19 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // maxTried bounds the packs that are read for one output. Their ranges overlap if attempts end out of order.
 const maxTried = 1000
 
 // OpenShort is [Reader.Open] for an attempt whose result had all of its output. It looks only in packs.
-func (r *Reader) OpenShort(ctx context.Context, on Origin, a orrery.AttemptID, in Period) (*Output, error) {
+func (r *Reader) OpenShort(ctx context.Context, on Origin, a execution.AttemptID, in Period) (*Output, error) {
 	began := time.Now()
 	o, err := r.openPacked(ctx, on, a, in, lately())
-	if orrery.CodeOf(err) == orrery.NotFound {
+	if check.CodeOf(err) == check.NotFound {
 		return r.openPacked(ctx, on, a, in, began)
 	}
 	return o, err
@@ -26,7 +27,7 @@ func (r *Reader) OpenShort(ctx context.Context, on Origin, a orrery.AttemptID, i
 // openPacked looks for an attempt in the packs that were listed since a time. If it is in none that can be read, the
 // error names one that cannot, or else is NotFound.
 func (r *Reader) openPacked(
-	ctx context.Context, on Origin, a orrery.AttemptID, in Period, since time.Time,
+	ctx context.Context, on Origin, a execution.AttemptID, in Period, since time.Time,
 ) (*Output, error) {
 	names, err := r.listPacks(ctx, on, shelfOf(a.Execution), since)
 	if err != nil {
@@ -39,7 +40,7 @@ func (r *Reader) openPacked(
 		}
 		tried++
 		if tried > maxTried {
-			return nil, orrery.Invalidf("more than %d packs in %s may have it", maxTried, on.folder()+packsFolder)
+			return nil, check.Invalidf("more than %d packs in %s may have it", maxTried, on.folder()+packsFolder)
 		}
 		switch p, err := r.readPack(ctx, on, name); {
 		case p[a] != nil:
@@ -96,7 +97,7 @@ func (r *Reader) readPack(ctx context.Context, on Origin, name packName) (pack, 
 		}
 		p, err := decodePack(name, data)
 		if err != nil {
-			return nil, orrery.Invalidf("%s in the archive is damaged: %v", path, err)
+			return nil, check.Invalidf("%s in the archive is damaged: %v", path, err)
 		}
 		return p, nil
 	})

@@ -13,9 +13,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 const (
@@ -36,8 +37,8 @@ type Reader struct {
 	archive   archive.Bucket
 	downloads chan struct{} // bounds the downloads, and so the memory
 
-	ranges     recent[map[orrery.AttemptID][]rangeName] // by shelf
-	packNames  recent[[]packName]                       // likewise
+	ranges     recent[map[execution.AttemptID][]rangeName] // by shelf
+	packNames  recent[[]packName]                          // likewise
 	packs      recent[pack]
 	executions recent[Found]
 
@@ -98,28 +99,28 @@ func (o *Output) release() {
 
 // Open returns the output of an attempt that ran on a member. If its last range is missing, tail takes that place: the
 // end of the output as its record has it. Objects with output from outside the period are left out. The error is
-// orrery.NotFound if the archive has nothing of the attempt.
-func (r *Reader) Open(ctx context.Context, on Origin, a orrery.AttemptID, in Period, tail []byte) (*Output, error) {
+// check.NotFound if the archive has nothing of the attempt.
+func (r *Reader) Open(ctx context.Context, on Origin, a execution.AttemptID, in Period, tail []byte) (*Output, error) {
 	began := time.Now()
-	if len(tail) < orrery.MaxOutputTail { // the record of a long output is usually full
+	if len(tail) < execution.MaxOutputTail { // the record of a long output is usually full
 		if o, err := r.openPacked(ctx, on, a, in, lately()); err == nil || !concernsObject(err) {
 			return o, err
 		}
 	}
 	o, noRanges := r.openRanges(ctx, on, a, in, tail)
-	if orrery.CodeOf(noRanges) != orrery.NotFound {
+	if check.CodeOf(noRanges) != check.NotFound {
 		return o, noRanges
 	}
 	o, err := r.openPacked(ctx, on, a, in, began)
-	if orrery.CodeOf(err) == orrery.NotFound {
+	if check.CodeOf(err) == check.NotFound {
 		return nil, noRanges
 	}
 	return o, err
 }
 
-// HasEnd returns nil if the archive has the last range of an attempt's output, and the error orrery.NotFound if it does
+// HasEnd returns nil if the archive has the last range of an attempt's output, and the error check.NotFound if it does
 // not. It reads at most that range.
-func (r *Reader) HasEnd(ctx context.Context, on Origin, a orrery.AttemptID, in Period) error {
+func (r *Reader) HasEnd(ctx context.Context, on Origin, a execution.AttemptID, in Period) error {
 	folder := on.folderOf(a)
 	if o := r.kept(folder, in); o != nil {
 		o.Close()
@@ -143,24 +144,24 @@ func (r *Reader) HasEnd(ctx context.Context, on Origin, a orrery.AttemptID, in P
 		return err
 	}
 	if c, err := decode(last.span, data); err != nil || !c.records[len(c.records)-1].Ends() {
-		return orrery.Errorf(orrery.NotFound, "the archive lacks the end in %s", folder)
+		return check.Errorf(check.NotFound, "the archive lacks the end in %s", folder)
 	}
 	return nil
 }
 
 // concernsObject reports whether an error is about one object, so that others are worth trying.
 func concernsObject(err error) bool {
-	code := orrery.CodeOf(err)
-	return code == orrery.NotFound || code == orrery.Invalid || archive.IsRefused(err)
+	code := check.CodeOf(err)
+	return code == check.NotFound || code == check.Invalid || archive.IsRefused(err)
 }
 
 func notSent(folder string) error {
-	return orrery.Errorf(orrery.NotFound, "the archive has nothing in %s: it was not sent, or has expired", folder)
+	return check.Errorf(check.NotFound, "the archive has nothing in %s: it was not sent, or has expired", folder)
 }
 
 // openRanges joins the ranges of an attempt. It trusts an earlier listing only if that yields the whole output.
 func (r *Reader) openRanges(
-	ctx context.Context, on Origin, a orrery.AttemptID, in Period, tail []byte,
+	ctx context.Context, on Origin, a execution.AttemptID, in Period, tail []byte,
 ) (*Output, error) {
 	folder := on.folderOf(a)
 	if o := r.kept(folder, in); o != nil {
@@ -180,7 +181,7 @@ func (r *Reader) openRanges(
 
 // openListed joins the ranges that an attempt has now.
 func (r *Reader) openListed(
-	ctx context.Context, on Origin, a orrery.AttemptID, in Period, tail []byte,
+	ctx context.Context, on Origin, a execution.AttemptID, in Period, tail []byte,
 ) (*Output, error) {
 	folder := on.folderOf(a)
 	objects, err := r.archive.List(ctx, folder)
@@ -198,7 +199,7 @@ func (r *Reader) openListed(
 	rest := "the archive has no more in " + folder + ": the rest was not sent, or has expired"
 	switch {
 	case dropped && len(spans) == 0:
-		return nil, orrery.Errorf(orrery.NotFound, "%s dropped it before it reached the archive", on.Member)
+		return nil, check.Errorf(check.NotFound, "%s dropped it before it reached the archive", on.Member)
 	case dropped:
 		rest = on.Member + " dropped the rest before it reached the archive"
 	case len(spans) == 0:
@@ -217,7 +218,7 @@ type ending struct {
 }
 
 func (r *Reader) download(
-	ctx context.Context, a orrery.AttemptID, in Period, folder string, spans []rangeName, end ending,
+	ctx context.Context, a execution.AttemptID, in Period, folder string, spans []rangeName, end ending,
 ) (*Output, error) {
 	select {
 	case r.downloads <- struct{}{}:
@@ -247,7 +248,7 @@ func (r *Reader) download(
 }
 
 // newCopy returns a copy with what fill writes.
-func (r *Reader) newCopy(a orrery.AttemptID, folder string, fill func(*joiner) error) (*Output, error) {
+func (r *Reader) newCopy(a execution.AttemptID, folder string, fill func(*joiner) error) (*Output, error) {
 	o := &Output{reader: r, folder: folder, users: 1}
 	if err := o.create(a, fill); err != nil {
 		o.Close()
@@ -257,7 +258,7 @@ func (r *Reader) newCopy(a orrery.AttemptID, folder string, fill func(*joiner) e
 }
 
 // create creates the file of the copy, with what fill writes.
-func (o *Output) create(a orrery.AttemptID, fill func(*joiner) error) (err error) {
+func (o *Output) create(a execution.AttemptID, fill func(*joiner) error) (err error) {
 	if err := os.MkdirAll(o.reader.dir, 0o700); err != nil {
 		return err
 	}
@@ -269,7 +270,7 @@ func (o *Output) create(a orrery.AttemptID, fill func(*joiner) error) (err error
 	if err != nil {
 		return err
 	}
-	o.Spool = spool.Open(o.dir, func(orrery.AttemptID) bool { return false })
+	o.Spool = spool.Open(o.dir, func(execution.AttemptID) bool { return false })
 	j := &joiner{Output: o, file: bufio.NewWriter(f)}
 	return cmp.Or(fill(j), j.file.Flush(), f.Close())
 }
@@ -345,7 +346,7 @@ func (j *joiner) join(ctx context.Context, spans []rangeName) error {
 			c, err = decode(s.span, data)
 		}
 		switch {
-		case orrery.CodeOf(err) == orrery.NotFound:
+		case check.CodeOf(err) == check.NotFound:
 			j.unread = append(j.unread, name+" is missing in the archive")
 		case archive.IsRefused(err):
 			j.unread = append(j.unread, err.Error())
@@ -401,7 +402,7 @@ func (j *joiner) finish(why string, tail []byte) {
 			At:     j.at,
 			Data:   spool.Own("the end of the output, as stored by the cluster:"),
 		})
-		j.write(spool.Record{Stream: spool.Stdout, At: j.at, Data: tail[max(0, len(tail)-orrery.MaxOutputTail):]})
+		j.write(spool.Record{Stream: spool.Stdout, At: j.at, Data: tail[max(0, len(tail)-execution.MaxOutputTail):]})
 	}
 }
 

@@ -7,16 +7,16 @@ import (
 	"os"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // A result that has all output does not make sending it needless: it has neither streams nor times, and the cluster may
 // cut its record, drop it for a later attempt, or lose it.
 
 // addShort has the output of an attempt sent in a pack. Its result has all of it.
-func (s *Sender) addShort(id orrery.AttemptID, r orrery.Result) {
+func (s *Sender) addShort(id execution.AttemptID, r execution.Result) {
 	o := s.shortOutput(id, r)
 	s.mu.Lock()
 	if a := s.attempts[id]; a != nil {
@@ -35,7 +35,7 @@ func (s *Sender) addShort(id orrery.AttemptID, r orrery.Result) {
 
 // shortOutput returns the records of the spool, or else the text of the result: a short response has no file, and a
 // processor may have replaced the output to keep it out of the cluster.
-func (s *Sender) shortOutput(id orrery.AttemptID, r orrery.Result) (o object) {
+func (s *Sender) shortOutput(id execution.AttemptID, r execution.Result) (o object) {
 	err := s.cfg.Spool.Stored(id, 0, func(record spool.Record) bool {
 		o.add(record)
 		return len(o.text) <= len(r.Output)

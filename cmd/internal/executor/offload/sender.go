@@ -11,9 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // maxWaiting bounds the attempts whose ranges wait. A full spool of the default size has about as many files.
@@ -50,7 +51,7 @@ type Sender struct {
 	writing sync.Mutex
 
 	mu        sync.Mutex
-	attempts  map[orrery.AttemptID]*attempt
+	attempts  map[execution.AttemptID]*attempt
 	nextRound time.Time // of the lane of ranges, at the latest; zero: only after a signal
 	dropped   int
 	droppedAt time.Time
@@ -86,7 +87,7 @@ func NewSender(cfg SenderConfig) (*Sender, error) {
 	notes, err := readNotes(cfg.Dir)
 	packer, packErr := newPacker(cfg.Dir, cfg.PackEvery)
 	s := &Sender{
-		cfg: cfg, ranges: newLane(), packs: newLane(), packer: packer, attempts: map[orrery.AttemptID]*attempt{},
+		cfg: cfg, ranges: newLane(), packs: newLane(), packer: packer, attempts: map[execution.AttemptID]*attempt{},
 		line: line{archive: cfg.Archive, load: firstLoad},
 	}
 	s.mu.Lock()
@@ -102,7 +103,7 @@ func NewSender(cfg SenderConfig) (*Sender, error) {
 
 // Started announces an attempt that runs, since a time that is zero unless it starts only now. createdNs is the first
 // stamp of its execution, or 0.
-func (s *Sender) Started(id orrery.AttemptID, createdNs int64, since time.Time) {
+func (s *Sender) Started(id execution.AttemptID, createdNs int64, since time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	due := since.Add(s.cfg.Every)
@@ -122,7 +123,7 @@ func (s *Sender) Started(id orrery.AttemptID, createdNs int64, since time.Time) 
 }
 
 // Knows reports whether ranges of an attempt are to be sent, also by the notes of an earlier sender.
-func (s *Sender) Knows(id orrery.AttemptID) bool {
+func (s *Sender) Knows(id execution.AttemptID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.attempts[id] != nil
@@ -130,8 +131,8 @@ func (s *Sender) Knows(id orrery.AttemptID) bool {
 
 // Ended announces the end of an attempt. Call it before the result is passed on: from then on, nothing else
 // remembers the attempt.
-func (s *Sender) Ended(id orrery.AttemptID, r orrery.Result) {
-	cut := r.Truncated || len(r.Output) > orrery.MaxOutputTail || (MayLackOutput(r.Reason) && s.cfg.Spool.Has(id))
+func (s *Sender) Ended(id execution.AttemptID, r execution.Result) {
+	cut := r.Truncated || len(r.Output) > execution.MaxOutputTail || (MayLackOutput(r.Reason) && s.cfg.Spool.Has(id))
 	if !cut && len(r.Output) > 0 {
 		s.addShort(id, r)
 	}
@@ -156,7 +157,7 @@ func (s *Sender) Ended(id orrery.AttemptID, r orrery.Result) {
 }
 
 // MayLackOutput reports whether a result with that reason may lack output without saying so, as its supervisor is gone.
-func MayLackOutput(reason orrery.Reason) bool { return reason == orrery.ReasonRestarted }
+func MayLackOutput(reason execution.Reason) bool { return reason == execution.ReasonRestarted }
 
 // Backlog describes the output that is not in the archive.
 type Backlog struct {
@@ -270,8 +271,8 @@ func (s *Sender) send(ctx context.Context, a *attempt) error {
 	under := s.line.current()
 	o, err := s.collect(was, under.textOfRange())
 	name, data := droppedName, []byte(nil)
-	switch code := orrery.CodeOf(err); {
-	case was.runs() && o.to == o.from && (err == nil || code == orrery.NotFound || code == orrery.Invalid):
+	switch code := check.CodeOf(err); {
+	case was.runs() && o.to == o.from && (err == nil || code == check.NotFound || code == check.Invalid):
 		s.update(a, func() { s.advance(a, o, began) })
 		return nil
 	case o.to > o.from:
@@ -280,7 +281,7 @@ func (s *Sender) send(ctx context.Context, a *attempt) error {
 			return nil // it has ended, and a pack has all output
 		}
 		data, err = o.encode()
-	case code == orrery.NotFound || code == orrery.Invalid:
+	case code == check.NotFound || code == check.Invalid:
 		s.update(a, func() { s.drop(a, err) })
 		err = nil
 		o.ends = true
@@ -290,7 +291,7 @@ func (s *Sender) send(ctx context.Context, a *attempt) error {
 		sent, err = s.line.put(ctx, Origin{Member: s.cfg.Member}.folderOf(was.id)+name, data)
 		s.line.adapt(under, len(o.text), sent, err)
 	}
-	if orrery.CodeOf(err) == orrery.Conflict { // the name has other content for good, so no retry helps
+	if check.CodeOf(err) == check.Conflict { // the name has other content for good, so no retry helps
 		s.update(a, func() { s.drop(a, err) })
 		err = nil
 	}

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // runAgain starts the world's attempt again, as one of the execution with a stamp.
@@ -34,7 +34,7 @@ func TestEachExecutionWithAnIDGetsItsOwnOutput(t *testing.T) {
 			for createdNs, text := range texts {
 				w.runAgain(createdNs)
 				w.write(text, 0)
-				w.end(orrery.Result{Output: []byte(text), Truncated: !short})
+				w.end(execution.Result{Output: []byte(text), Truncated: !short})
 				w.write("", time.Minute)
 			}
 			for createdNs, text := range texts {

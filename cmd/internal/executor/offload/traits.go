@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -50,7 +50,7 @@ func endOf(text []byte) []byte { return text[max(0, len(text)-endCompared):] }
 func (o *Output) Contradicts(result *orrerypb.Result) bool {
 	t := o.traits
 	started, finished := wire.Time(result.GetStartedNs()), wire.Time(result.GetFinishedNs())
-	if t.from.IsZero() || started.IsZero() || finished.IsZero() || MayLackOutput(orrery.Reason(result.Reason)) {
+	if t.from.IsZero() || started.IsZero() || finished.IsZero() || MayLackOutput(execution.Reason(result.Reason)) {
 		return false
 	}
 	if result.Truncated && len(result.Output) < len(t.end) { // the state has cut it too short to compare

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -35,7 +35,7 @@ func TestOnlyOtherTextOfAnotherTimeContradictsAResult(t *testing.T) {
 func TestThePeriodOfAnAttempt(t *testing.T) {
 	at := func(seconds int64) int64 { return (1_800_000_000 + seconds) * int64(time.Second) }
 	x := &orrerypb.ExecutionRecord{CreatedNs: at(-100), ClosedNs: at(100)}
-	restored := &orrerypb.ExecutionRecord{Reason: string(orrery.ReasonRestored)}
+	restored := &orrerypb.ExecutionRecord{Reason: string(execution.ReasonRestored)}
 	lost := &orrerypb.AttemptRecord{AssignedNs: at(0), EndedNs: at(10)}
 	behind := &orrerypb.AttemptRecord{
 		AssignedNs: at(0), EndedNs: at(10), Result: &orrerypb.Result{StartedNs: at(-500), FinishedNs: at(-490)},

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // Mark is a number that the first process of an attempt carries, and that all its descendants inherit. Without a cgroup,
@@ -20,7 +20,7 @@ type Mark uint64
 
 // NewMark returns the mark of an attempt. supervisor is a random text that identifies the attempt's supervisor, because
 // other clusters on the machine use the same fences. The mark is far above any limit that a person sets.
-func NewMark(supervisor string, fence orrery.Fence) Mark {
+func NewMark(supervisor string, fence execution.Fence) Mark {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d", supervisor, fence))
 	return Mark(binary.BigEndian.Uint64(sum[:])>>2 | 1<<62)
 }

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
@@ -154,7 +154,7 @@ func UserFor(su, runAs string) (User, error) {
 	if !slices.ContainsFunc(all, func(u User) bool {
 		return u.Credential.Uid == wanted.Credential.Uid && u.Credential.Gid == wanted.Credential.Gid
 	}) {
-		return User{}, orrery.Invalidf("su %q: this member only runs jobs as %s (run-as)", su, runAs)
+		return User{}, check.Invalidf("su %q: this member only runs jobs as %s (run-as)", su, runAs)
 	}
 	return wanted, nil
 }
@@ -166,7 +166,7 @@ func parseRunAs(runAs string) ([]User, error) {
 		text = strings.TrimSpace(text)
 		u, err := findUser("run-as", text)
 		if err == nil && text != placement.Root && (u.Credential.Uid == 0 || int(u.Credential.Uid) == os.Geteuid()) {
-			err = orrery.Invalidf("run-as %q: jobs could do everything the agent can: expected a user other than the agent's own, or else root by that name", text)
+			err = check.Invalidf("run-as %q: jobs could do everything the agent can: expected a user other than the agent's own, or else root by that name", text)
 		}
 		all = append(all, u)
 		if err != nil {
@@ -186,7 +186,7 @@ func CheckRunAs(runAs string) error {
 		return err
 	}
 	if first, _, _ := strings.Cut(runAs, ","); strings.TrimSpace(first) == placement.Root {
-		return orrery.Invalidf("run-as %q: jobs without su would run as root: expected another user first, as in jobs,root", runAs)
+		return check.Invalidf("run-as %q: jobs without su would run as root: expected another user first, as in jobs,root", runAs)
 	}
 	var missing []string
 	for _, needed := range []struct {
@@ -198,7 +198,7 @@ func CheckRunAs(runAs string) error {
 		}
 	}
 	if missing != nil {
-		return orrery.Invalidf("run-as %q: the agent cannot run jobs as another user: it lacks %s: start it as root, or set AmbientCapabilities= in systemd",
+		return check.Invalidf("run-as %q: the agent cannot run jobs as another user: it lacks %s: start it as root, or set AmbientCapabilities= in systemd",
 			runAs, strings.Join(missing, ", "))
 	}
 	return nil

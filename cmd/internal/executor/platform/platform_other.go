@@ -5,7 +5,7 @@ package platform
 import (
 	"os/exec"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // User is the agent's own user, as there are no processes here.
@@ -23,7 +23,7 @@ func KillWithParent(*exec.Cmd) {}
 // CheckRunAs rejects any run-as setting.
 func CheckRunAs(runAs string) error {
 	if runAs != "" {
-		return orrery.Invalidf("run-as %q: not supported on this system: remove it", runAs)
+		return check.Invalidf("run-as %q: not supported on this system: remove it", runAs)
 	}
 	return nil
 }

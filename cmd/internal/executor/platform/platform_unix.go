@@ -6,7 +6,7 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // Current returns the features of this system.
@@ -34,7 +34,7 @@ func (User) Do(f func() error) error { return f() }
 // CheckRunAs rejects any run-as setting: it needs Linux.
 func CheckRunAs(runAs string) error {
 	if runAs != "" {
-		return orrery.Invalidf(
+		return check.Invalidf(
 			"run-as %q: only supported on Linux: remove it, and start the agent as the user for its jobs",
 			runAs,
 		)

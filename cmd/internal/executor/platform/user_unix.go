@@ -18,7 +18,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // User is the user that a job runs as.
@@ -50,13 +50,13 @@ func findUser(key, text string) (User, error) {
 	case isNumber && group != "":
 		u = &user.User{Username: name}
 	case isNumber:
-		return User{}, orrery.Invalidf("%s %q: unknown user id: add a group, such as %s:%s", key, text, name, name)
+		return User{}, check.Invalidf("%s %q: unknown user id: add a group, such as %s:%s", key, text, name, name)
 	default:
-		return User{}, orrery.Invalidf("%s %q: unknown user %q", key, text, name)
+		return User{}, check.Invalidf("%s %q: unknown user %q", key, text, name)
 	}
 	gid, err := findGroup(cmp.Or(group, u.Gid))
 	if err != nil {
-		return User{}, orrery.Invalidf("%s %q: unknown group %q", key, text, group)
+		return User{}, check.Invalidf("%s %q: unknown group %q", key, text, group)
 	}
 	credential := &syscall.Credential{Uid: uid, Gid: gid}
 	for _, id := range groups {

@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // collector reads what an ended pod has left: the rest of its logs, its exit code and its results.
@@ -108,11 +109,11 @@ func (c collector) readMessage(p *Pod, e *task.Exit) {
 	case message == "":
 		return
 	case c.withheld:
-		e.BadResults = orrery.Invalidf("results: this member can no longer mask the secrets in them")
+		e.BadResults = check.Invalidf("results: this member can no longer mask the secrets in them")
 		return
 	case len(message) >= p.messageLimit():
-		e.BadResults = orrery.Invalidf("results: Kubernetes has cut $%s at %d bytes; write less, such as the name of a file",
-			orrery.ResultsVariable, p.messageLimit())
+		e.BadResults = check.Invalidf("results: Kubernetes has cut $%s at %d bytes; write less, such as the name of a file",
+			job.ResultsVariable, p.messageLimit())
 		return
 	}
 	e.Results, e.BadResults = task.ReadResults(strings.NewReader(message), maxMessage, nil)

@@ -14,14 +14,14 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/kube"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-var options, _ = orrery.ExecutorOptions(orrery.ExecutorKubernetes)
+var options, _ = option.OfExecutor(option.ExecutorKubernetes)
 
 // Executor runs the pods of one supervisor. The zero value is ready for concurrent use.
 type Executor struct {

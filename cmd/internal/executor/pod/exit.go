@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // finish returns the result of a pod that has ended or is gone, after the rest of its output.
@@ -31,7 +31,7 @@ func (a *attempt) finish(v view) task.Exit {
 		e.Message = "its pod was stopped at its start_timeout, just as it began to run"
 	case !hasStarted:
 		e.Step = a.step()
-		if e.Reason == orrery.ReasonTimeout {
+		if e.Reason == execution.ReasonTimeout {
 			e.Message += ": could not " + e.Step
 		}
 	}
@@ -53,7 +53,7 @@ func (a *attempt) gaveUpAfter(p *Pod) task.Exit {
 	}
 	e := a.gaveUp()
 	if slices.ContainsFunc(p.Status.ContainerStatuses, containerStatus.started) { // so the attempt has started
-		e.Reason = orrery.ReasonTimeout
+		e.Reason = execution.ReasonTimeout
 	}
 	return e
 }
@@ -81,10 +81,10 @@ func (a *attempt) neverOpened() task.Exit {
 }
 
 func notStarted(why string) task.Exit {
-	return task.Exit{Reason: orrery.ReasonStartFailed, Code: task.ExitNotStarted, Message: why}
+	return task.Exit{Reason: execution.ReasonStartFailed, Code: task.ExitNotStarted, Message: why}
 }
 
-func lost(why string) task.Exit { return task.Exit{Reason: orrery.ReasonRestarted, Message: why} }
+func lost(why string) task.Exit { return task.Exit{Reason: execution.ReasonRestarted, Message: why} }
 
 // The exit codes of a process that a signal has ended.
 const (
@@ -133,9 +133,9 @@ func exitOf(v view) task.Exit {
 // Outcome says how a pod that has ended counts: succeeded, failed, timeout or interrupted.
 func (p *Pod) Outcome() string {
 	switch e := exitOf(view{pod: p}); {
-	case e.Reason == orrery.ReasonTimeout:
+	case e.Reason == execution.ReasonTimeout:
 		return "timeout"
-	case e.Reason == orrery.ReasonRestarted:
+	case e.Reason == execution.ReasonRestarted:
 		return "interrupted"
 	case !e.Succeeded():
 		return "failed"
@@ -192,7 +192,7 @@ func interruption(p *Pod, t *termination) task.Exit {
 	e := lost(pod + " has ended without an exit code")
 	switch disruption := p.condition("DisruptionTarget", "True"); {
 	case p.Status.Reason == "DeadlineExceeded":
-		e.Reason = orrery.ReasonTimeout
+		e.Reason = execution.ReasonTimeout
 		e.Message = "killed by Kubernetes after its timeout of " + text.FormatDuration(p.activeDeadline())
 	case disruption != nil:
 		e.Message = joinWords(pod+" was evicted", disruption.Reason, disruption.Message)

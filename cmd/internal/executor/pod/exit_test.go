@@ -7,7 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -140,7 +141,9 @@ func TestOnlyProofSaysThatAPodNeverRan(t *testing.T) {
 
 // A later release finds a running pod by this name.
 func TestPodNameIsFixed(t *testing.T) {
-	owner := Owner{Cluster: "c", Member: "m", Job: "_Pay.roll", Attempt: orrery.AttemptID{Execution: 7, N: 1}, Fence: 9}
+	owner := Owner{
+		Cluster: "c", Member: "m", Job: "_Pay.roll", Attempt: execution.AttemptID{Execution: 7, N: 1}, Fence: 9,
+	}
 	if got := owner.podName(); got != "pay-roll-7-06e9a38888c4" {
 		t.Error(got)
 	}
@@ -151,7 +154,7 @@ func TestNoOtherMemberReadsAPodWhoseSecretsItCannotAllMask(t *testing.T) {
 	if _, ok := sealedOf(run, map[string]string{"db": "a"}); !ok {
 		t.Error("its only secret is sealed")
 	}
-	if _, ok := sealedOf(run, map[string]string{"db": "a", orrery.SealedName("card"): "b"}); ok {
+	if _, ok := sealedOf(run, map[string]string{"db": "a", option.SealedName("card"): "b"}); ok {
 		t.Error("the parameter card is not sealed")
 	}
 }

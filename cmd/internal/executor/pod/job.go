@@ -10,20 +10,20 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// job contains the parsed options of an attempt.
-type job struct {
+// parsedJob contains the parsed options of an attempt.
+type parsedJob struct {
 	template  object // the option pod, with the other options applied
 	container object // the job's, within template
 
-	shared []orrery.Pair // the identity and the parameters, for every container
-	own    []orrery.Pair // further variables of the job's container
+	shared []option.Pair // the identity and the parameters, for every container
+	own    []option.Pair // further variables of the job's container
 	login  []byte        // as Docker's config.json; nil: none
 	items  task.Items
 
@@ -36,24 +36,24 @@ const itemsFolder = "/.orrery"
 
 var pullPolicies = map[string]string{"missing": "IfNotPresent", "always": "Always", "never": "Never"}
 
-func parseJob(run *orrerypb.RunAttempt) (j job, err error) {
+func parseJob(run *orrerypb.RunAttempt) (j parsedJob, err error) {
 	o := options.Read(run.GetExecutorConfig())
-	j = job{shared: task.Environment(run), timeout: o.Duration("timeout"), endsWith: o.Word("ends_with")}
+	j = parsedJob{shared: task.Environment(run), timeout: o.Duration("timeout"), endsWith: o.Word("ends_with")}
 	j.items, err = task.ItemsOf(run)
 	if err != nil {
-		return job{}, err
+		return parsedJob{}, err
 	}
 	if err := j.readTemplate(o.Text("pod")); err != nil {
-		return job{}, err
+		return parsedJob{}, err
 	}
 	if err := j.setProgram(run, o); err != nil {
-		return job{}, err
+		return parsedJob{}, err
 	}
 	if err := j.setImage(o); err != nil {
-		return job{}, err
+		return parsedJob{}, err
 	}
 	if err := j.setUser(o.Text("user")); err != nil {
-		return job{}, err
+		return parsedJob{}, err
 	}
 	j.setLimits(run, o)
 	spec := child(j.template, "spec")
@@ -63,10 +63,10 @@ func parseJob(run *orrerypb.RunAttempt) (j job, err error) {
 	return j, o.Err()
 }
 
-func (j *job) readTemplate(text string) error {
+func (j *parsedJob) readTemplate(text string) error {
 	j.template, _ = option.DecodeJSON(cmp.Or(text, "{}")).(object)
 	if j.template == nil {
-		return orrery.Invalidf("pod: expected an object with metadata and spec")
+		return check.Invalidf("pod: expected an object with metadata and spec")
 	}
 	spec := child(j.template, "spec")
 	if len(children(spec, "containers")) == 0 {
@@ -81,10 +81,10 @@ func (j *job) readTemplate(text string) error {
 }
 
 // setProgram sets what the container runs, where, and with which variables.
-func (j *job) setProgram(run *orrerypb.RunAttempt, o *orrery.OptionValues) error {
-	files := []orrery.Pair{{Name: orrery.ResultsVariable, Value: fmt.Sprint(j.container["terminationMessagePath"])}}
+func (j *parsedJob) setProgram(run *orrerypb.RunAttempt, o *option.Values) error {
+	files := []option.Pair{{Name: job.ResultsVariable, Value: fmt.Sprint(j.container["terminationMessagePath"])}}
 	if j.items.Offered {
-		files = append(files, orrery.Pair{Name: jobs.ItemsVariable, Value: itemsFolder + "/" + itemsKey})
+		files = append(files, option.Pair{Name: job.ItemsVariable, Value: itemsFolder + "/" + itemsKey})
 	}
 	j.own = append(o.Variables("env"), files...)
 	var known task.Variables // without env, which may have secrets
@@ -125,12 +125,12 @@ func addInit(container object) {
 // standalone makes a program of a command that has no entrypoint.
 func standalone(p task.Program) task.Program {
 	if p.Script != "" {
-		return task.Program{Entrypoint: []string{orrery.DefaultShell}, Args: []string{"-c", p.Script}}
+		return task.Program{Entrypoint: []string{option.DefaultShell}, Args: []string{"-c", p.Script}}
 	}
 	return task.Program{Entrypoint: p.Args}
 }
 
-func (j *job) setImage(o *orrery.OptionValues) error {
+func (j *parsedJob) setImage(o *option.Values) error {
 	if o.Has("image") {
 		j.container["image"] = o.Text("image")
 	}
@@ -141,18 +141,18 @@ func (j *job) setImage(o *orrery.OptionValues) error {
 		return nil
 	}
 	if !strings.Contains(o.Text("login"), ":") {
-		return orrery.Invalidf("login: expected user:password")
+		return check.Invalidf("login: expected user:password")
 	}
 	login := object{"auth": base64.StdEncoding.EncodeToString([]byte(o.Text("login")))}
 	registry := option.RegistryOf(fmt.Sprint(j.container["image"]))
 	if registry == "" {
-		return orrery.Invalidf("login: expected an image that names its registry, such as registry.example.com/report:3")
+		return check.Invalidf("login: expected an image that names its registry, such as registry.example.com/report:3")
 	}
 	j.login, _ = json.Marshal(object{"auths": object{registry: login}}) // strings never fail
 	return nil
 }
 
-func (j *job) setUser(text string) error {
+func (j *parsedJob) setUser(text string) error {
 	if text == "" {
 		return nil
 	}
@@ -160,14 +160,14 @@ func (j *job) setUser(text string) error {
 	for i, part := range strings.SplitN(text, ":", len(fields)) {
 		id, err := strconv.ParseUint(part, 10, 31)
 		if err != nil {
-			return orrery.Invalidf("user: expected a numeric UID or UID:GID, such as 1000:1000")
+			return check.Invalidf("user: expected a numeric UID or UID:GID, such as 1000:1000")
 		}
 		child(j.container, "securityContext")[fields[i]] = id
 	}
 	return nil
 }
 
-func (j *job) setLimits(run *orrerypb.RunAttempt, o *orrery.OptionValues) {
+func (j *parsedJob) setLimits(run *orrerypb.RunAttempt, o *option.Values) {
 	if o.Has("mem_limit") {
 		child(j.container, "resources", "limits")["memory"] = strconv.FormatInt(o.Size("mem_limit"), 10)
 	}

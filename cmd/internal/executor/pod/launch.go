@@ -18,7 +18,7 @@ type launcher struct {
 }
 
 // launch creates and starts the pod, and returns how it ended.
-func (a *attempt) launch(j job) task.Exit {
+func (a *attempt) launch(j parsedJob) task.Exit {
 	m, err := j.manifest(a.owner, a.out, a.run)
 	if err != nil {
 		return notStarted(err.Error())

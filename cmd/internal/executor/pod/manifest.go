@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -30,7 +30,7 @@ const (
 const maxSecret = 1 << 20
 
 // manifest completes the job's template. Call it once.
-func (j job) manifest(owner Owner, out *task.Output, run *orrerypb.RunAttempt) (manifest, error) {
+func (j parsedJob) manifest(owner Owner, out *task.Output, run *orrerypb.RunAttempt) (manifest, error) {
 	m := manifest{name: owner.podName(), pod: j.template, secret: map[string][]byte{}}
 	m.pod["apiVersion"] = "v1"
 	m.pod["kind"] = "Pod"
@@ -42,8 +42,8 @@ func (j job) manifest(owner Owner, out *task.Output, run *orrerypb.RunAttempt) (
 	add(spec, "schedulingGates", object{"name": gate})
 
 	m.setVariables(j.container, slices.Concat(j.shared, j.own), out.Secrets)
-	plain := slices.DeleteFunc(j.shared, func(v orrery.Pair) bool {
-		_, secret := out.Secrets[orrery.SealedName(v.Name)]
+	plain := slices.DeleteFunc(j.shared, func(v option.Pair) bool {
+		_, secret := out.Secrets[option.SealedName(v.Name)]
 		return secret
 	})
 	for _, other := range slices.Concat(children(spec, "initContainers"), children(spec, "containers")[1:]) {
@@ -54,13 +54,13 @@ func (j job) manifest(owner Owner, out *task.Output, run *orrerypb.RunAttempt) (
 		add(spec, "imagePullSecrets", object{"name": m.name})
 	}
 	if err := j.items.Write(out, func(lines []byte) error { return m.mountItems(j.container, lines) }); err != nil {
-		return manifest{}, fmt.Errorf("write $%s: %w", jobs.ItemsVariable, err)
+		return manifest{}, fmt.Errorf("write $%s: %w", job.ItemsVariable, err)
 	}
 	return m, nil
 }
 
 // annotations says how the pod's end is to be read, for members that do not have the attempt.
-func (j job) annotations(run *orrerypb.RunAttempt, secrets map[string]string) object {
+func (j parsedJob) annotations(run *orrerypb.RunAttempt, secrets map[string]string) object {
 	all := object{containerKey: j.container["name"], endsWithKey: j.endsWith, freeTextKey: strconv.FormatBool(!expectsResults(run))}
 	if sealed, ok := sealedOf(run, secrets); ok {
 		all[sealedKey] = sealed
@@ -74,7 +74,7 @@ func expectsResults(run *orrerypb.RunAttempt) bool {
 
 // setVariables puts variables before those of a container, which can then refer to them. They replace those of the same
 // name, and the last of several counts.
-func (m manifest) setVariables(container object, variables []orrery.Pair, secrets map[string]string) {
+func (m manifest) setVariables(container object, variables []option.Pair, secrets map[string]string) {
 	values := map[string]string{}
 	for _, v := range variables {
 		values[v.Name] = v.Value

@@ -5,8 +5,8 @@ import (
 	"regexp"
 	"strconv"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/clusterid"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/podname"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -46,8 +46,8 @@ func OfMember(name string) string { return memberKey + "=" + label(name) }
 // Owner is the attempt that a pod belongs to.
 type Owner struct {
 	Cluster, Member, Job string
-	Attempt              orrery.AttemptID
-	Fence                orrery.Fence
+	Attempt              execution.AttemptID
+	Fence                execution.Fence
 
 	Home   string // the namespace of the member's own account; "": unknown
 	Leased bool   // when it started, other work could take its place once it is lost
@@ -61,7 +61,7 @@ func ownerOf(run *orrerypb.RunAttempt, member, home string) Owner {
 // Owner returns the pod's attempt, or false if its annotations name none.
 func (p *Pod) Owner() (Owner, bool) {
 	notes := p.Metadata.Annotations
-	var id orrery.AttemptID
+	var id execution.AttemptID
 	_, badID := fmt.Sscanf(notes[attemptKey], "%d.%d.%d", &id.Execution, &id.Slot, &id.N)
 	fence, badFence := strconv.ParseUint(notes[fenceKey], 10, 64)
 	owner := Owner{
@@ -69,7 +69,7 @@ func (p *Pod) Owner() (Owner, bool) {
 		Member:  notes[memberKey],
 		Job:     notes[jobKey],
 		Attempt: id,
-		Fence:   orrery.Fence(fence),
+		Fence:   execution.Fence(fence),
 		Home:    notes[homeKey],
 		Leased:  notes[leasedKey] == "true",
 	}

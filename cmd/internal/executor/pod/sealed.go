@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -23,7 +23,7 @@ func sealedOf(run *orrerypb.RunAttempt, used map[string]string) (text string, ok
 	available := map[string][]byte{}
 	maps.Copy(available, run.GetSecrets())
 	for param, sealed := range run.GetParams().GetSealed() {
-		available[orrery.SealedName(param)] = sealed
+		available[option.SealedName(param)] = sealed
 	}
 	kept := &orrerypb.RunAttempt{Secrets: map[string][]byte{}}
 	for name := range used {

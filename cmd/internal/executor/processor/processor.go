@@ -21,11 +21,13 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/plugin"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -47,14 +49,14 @@ type Config struct {
 
 // builtIn returns the built-in processors, by name.
 func builtIn() []string {
-	return []string{orrery.ProcessorFiles, orrery.ProcessorFluent, orrery.ProcessorLog, orrery.ProcessorSyslog}
+	return []string{option.ProcessorFiles, option.ProcessorFluent, option.ProcessorLog, option.ProcessorSyslog}
 }
 
 // Parse parses the processors available here. For all others, the author of the job
 // was warned that they do nothing.
 func Parse(all map[string]*orrerypb.Processor, s *supervisorpb.Settings) (read []Config, err error) {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		set, known := orrery.ProcessorOptions(name)
+		set, known := option.OfProcessor(name)
 		if !known || !slices.Contains(builtIn(), name) {
 			if path := plugin.Find(s.GetPluginDirs(), plugin.Processor, name); path != "" {
 				read = append(read, Config{Name: name, Plugin: path, Options: all[name].GetConfig()})
@@ -63,7 +65,7 @@ func Parse(all map[string]*orrerypb.Processor, s *supervisorpb.Settings) (read [
 		}
 		o := set.Read(all[name].GetConfig())
 		p := Config{Name: name, Forward: o.Switch("forward")}
-		if name == orrery.ProcessorFiles {
+		if name == option.ProcessorFiles {
 			p.Dir = o.Text("log_dir")
 		}
 		var err error
@@ -72,7 +74,7 @@ func Parse(all map[string]*orrerypb.Processor, s *supervisorpb.Settings) (read [
 			err = o.Err()
 		}
 		if err != nil {
-			return nil, orrery.Invalidf("processor %s: %v", name, err)
+			return nil, check.Invalidf("processor %s: %v", name, err)
 		}
 		read = append(read, p)
 	}
@@ -81,8 +83,8 @@ func Parse(all map[string]*orrerypb.Processor, s *supervisorpb.Settings) (read [
 
 // Log writes an ended attempt's output to the log, line by line, if its job requests
 // that. After a crash of the agent, this may happen twice.
-func Log(log *slog.Logger, from *spool.Spool, run *orrerypb.RunAttempt, r orrery.Result) {
-	if run.GetProcessors()[orrery.ProcessorLog] == nil {
+func Log(log *slog.Logger, from *spool.Spool, run *orrerypb.RunAttempt, r execution.Result) {
+	if run.GetProcessors()[option.ProcessorLog] == nil {
 		return
 	}
 	id, _ := wire.ToAttempt(run.GetAttempt())
@@ -93,9 +95,9 @@ func Log(log *slog.Logger, from *spool.Spool, run *orrerypb.RunAttempt, r orrery
 	for _, stream := range []spool.Stream{spool.Stdout, spool.Stderr} {
 		tail := spool.NewTail(MaxOutput)
 		_, err := from.Read(id, stream, 0, func(r spool.Record) error { tail.Write(r.Data); return nil })
-		if orrery.CodeOf(err) == orrery.NotFound && stream == spool.Stderr && !r.Succeeded {
+		if check.CodeOf(err) == check.NotFound && stream == spool.Stderr && !r.Succeeded {
 			tail.Write([]byte(spool.Why(r.Output))) // no output: use the reason
-		} else if err != nil && orrery.CodeOf(err) != orrery.NotFound {
+		} else if err != nil && check.CodeOf(err) != check.NotFound {
 			log.Warn("cannot read output", "job", run.GetJob(), "attempt", id, "error", err)
 		}
 		for line := range bytes.Lines(tail.Bytes()) {
@@ -137,7 +139,7 @@ type Forwarder struct {
 // delivery is an attempt's output for one receiver.
 type delivery struct {
 	run    *orrerypb.RunAttempt
-	result orrery.Result
+	result execution.Result
 	to     Receiver
 	since  time.Time
 }
@@ -154,8 +156,8 @@ type Receiver interface {
 // attemptOutput is the output of an attempt, with its identity.
 type attemptOutput struct {
 	job     string
-	attempt orrery.AttemptID
-	result  orrery.Result
+	attempt execution.AttemptID
+	result  execution.Result
 	lines   []outputLine
 }
 
@@ -173,9 +175,9 @@ func NewForwarder(log *slog.Logger, from *spool.Spool, runAs string) *Forwarder 
 
 // receivers contains the processors that send output elsewhere, with a function to read their
 // options.
-var receivers = map[string]func(o *orrery.OptionValues, files task.TLS) Receiver{
-	orrery.ProcessorSyslog: newSyslog,
-	orrery.ProcessorFluent: newFluent,
+var receivers = map[string]func(o *option.Values, files task.TLS) Receiver{
+	option.ProcessorSyslog: newSyslog,
+	option.ProcessorFluent: newFluent,
 }
 
 // newReceiver returns the receiver of a processor, or nil if it does not send output elsewhere.
@@ -184,14 +186,14 @@ func newReceiver(name string, config map[string]string, runAs string) (Receiver,
 	if read == nil {
 		return nil, nil
 	}
-	set, _ := orrery.ProcessorOptions(name)
+	set, _ := option.OfProcessor(name)
 	o := set.Read(config)
 	to := read(o, task.ReadTLS(o, "tlsNoVerifyPeer", &supervisorpb.Settings{RunAs: runAs}))
 	return to, o.Err()
 }
 
 // addressOf returns the address of a receiver, or nil.
-func addressOf(o *orrery.OptionValues) *url.URL {
+func addressOf(o *option.Values) *url.URL {
 	if !o.Has("address") {
 		return nil
 	}
@@ -203,7 +205,7 @@ func addressOf(o *orrery.OptionValues) *url.URL {
 }
 
 // Forward queues the output of an ended attempt for the receivers of its job.
-func (f *Forwarder) Forward(run *orrerypb.RunAttempt, result orrery.Result) {
+func (f *Forwarder) Forward(run *orrerypb.RunAttempt, result execution.Result) {
 	runAs, err := wire.ToConfinement(run.GetConfinement()).RunAs(f.runAs)
 	if err != nil {
 		return // it did not start, or the member has lost its user since
@@ -318,9 +320,9 @@ func (f *Forwarder) read(d delivery) (attemptOutput, error) {
 		return nil
 	})
 	switch {
-	case orrery.CodeOf(err) == orrery.NotFound && !d.result.Succeeded: // no output: use the reason instead
+	case check.CodeOf(err) == check.NotFound && !d.result.Succeeded: // no output: use the reason instead
 		records = []spool.Record{{Data: spool.Own(spool.Why(d.result.Output))}}
-	case orrery.CodeOf(err) == orrery.NotFound:
+	case check.CodeOf(err) == check.NotFound:
 	case err != nil:
 		return o, err
 	}

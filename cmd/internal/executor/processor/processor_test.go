@@ -8,9 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -33,7 +34,7 @@ func TestSlowReceiver(t *testing.T) {
 	for range maxUndelivered + 2 {
 		f.queue("nobody", delivery{
 			run:    &orrerypb.RunAttempt{Job: "a"},
-			result: orrery.Result{Succeeded: true},
+			result: execution.Result{Succeeded: true},
 			to:     mute{},
 		})
 	}
@@ -66,7 +67,7 @@ func TestSyslogFraming(t *testing.T) {
 		if c.framing != "" {
 			config["framing"] = c.framing
 		}
-		to, err := newReceiver(orrery.ProcessorSyslog, config, "")
+		to, err := newReceiver(option.ProcessorSyslog, config, "")
 		if err != nil {
 			t.Fatal(err)
 		}

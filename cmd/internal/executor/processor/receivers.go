@@ -21,10 +21,10 @@ import (
 	"github.com/fluent/fluent-logger-golang/fluent"
 	"github.com/tinylib/msgp/msgp"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/syslog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // maxSyslogText bounds the text of one message; longer text continues in the next. With its
@@ -41,8 +41,8 @@ type syslogReceiver struct {
 	framing  string // lines or octets; "": as usual for the address
 }
 
-func newSyslog(o *orrery.OptionValues, files task.TLS) Receiver {
-	facility := slices.Index(orrery.SyslogFacilities, o.Word("facility"))
+func newSyslog(o *option.Values, files task.TLS) Receiver {
+	facility := slices.Index(option.SyslogFacilities, o.Word("facility"))
 	return &syslogReceiver{
 		address:  addressOf(o),
 		files:    files,
@@ -157,7 +157,7 @@ type fluentReceiver struct {
 	keyFile string // contains the shared key; "": none
 }
 
-func newFluent(o *orrery.OptionValues, files task.TLS) Receiver {
+func newFluent(o *option.Values, files task.TLS) Receiver {
 	r := &fluentReceiver{
 		address: addressOf(o),
 		files:   files,

@@ -19,7 +19,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // cgroups creates a cgroup (Linux, version 2) for each attempt below the supervisor's own, if
@@ -68,13 +68,13 @@ func openCgroups(dir string, log *slog.Logger) *cgroups {
 const keepPrefix = "keep-"
 
 // kill ends the processes in the cgroup of an attempt without a recorded end; others may stay.
-func (g *cgroups) kill(fence orrery.Fence) {
+func (g *cgroups) kill(fence execution.Fence) {
 	if g != nil {
 		(&cgroup{path: g.path(fence, true), parent: g}).remove()
 	}
 }
 
-func (g *cgroups) path(fence orrery.Fence, keep bool) string {
+func (g *cgroups) path(fence execution.Fence, keep bool) string {
 	name := strconv.FormatUint(uint64(fence), 10)
 	if keep {
 		name = keepPrefix + name
@@ -135,7 +135,7 @@ type cgroup struct {
 
 // create creates a cgroup, or returns nil if that is not possible. If keep is set, its processes
 // may stay.
-func (g *cgroups) create(fence orrery.Fence, memLimit int64, keep bool) *cgroup {
+func (g *cgroups) create(fence execution.Fence, memLimit int64, keep bool) *cgroup {
 	if g == nil {
 		return nil
 	}

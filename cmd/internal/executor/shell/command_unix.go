@@ -15,12 +15,12 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/cause"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -28,7 +28,7 @@ import (
 // command contains the parsed options of a shell attempt.
 type command struct {
 	task.Command
-	env          []orrery.Pair
+	env          []option.Pair
 	cwd          string // "": where the supervisor is
 	su           string // user, or user:group; "": the supervisor's
 	payload      []byte // standard input; nil: none
@@ -46,15 +46,15 @@ type command struct {
 	successCodes option.Codes // besides 0
 }
 
-var shellOptions, _ = orrery.ExecutorOptions(orrery.ExecutorShell)
+var shellOptions, _ = option.OfExecutor(option.ExecutorShell)
 
 func parseCommand(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (c command, err error) {
 	o := shellOptions.Read(run.GetExecutorConfig())
 	if s.GetDisableShell() {
-		return c, orrery.Invalidf("executor shell is disabled on this member (disable-shell)")
+		return c, check.Invalidf("executor shell is disabled on this member (disable-shell)")
 	}
 	if o.Has("su") && s.GetDisableSu() {
-		return c, orrery.Invalidf("su is disabled on this member (disable-su)")
+		return c, check.Invalidf("su is disabled on this member (disable-su)")
 	}
 	c = command{
 		env: o.Variables("env"), cwd: o.Text("cwd"), su: o.Text("su"), payload: o.Bytes("payload"),
@@ -79,10 +79,10 @@ func newProgram(c command, u platform.User, run *orrerypb.RunAttempt, s *supervi
 		env.Set(v.Name, option.ExpandVariable(v, env.Get))
 	}
 	if c.results != "" {
-		env.Set(orrery.ResultsVariable, string(c.results))
+		env.Set(job.ResultsVariable, string(c.results))
 	}
 	if c.itemsFile != "" {
-		env.Set(jobs.ItemsVariable, string(c.itemsFile))
+		env.Set(job.ItemsVariable, string(c.itemsFile))
 	}
 	dir := u.DefaultDir()
 	if c.cwd != "" {
@@ -118,11 +118,11 @@ func baseEnvironment(u platform.User, more []string) *task.Variables {
 			env.Set(name, value)
 		}
 	}
-	for _, v := range []orrery.Pair{
+	for _, v := range []option.Pair{
 		{Name: "HOME", Value: u.Home},
 		{Name: "LOGNAME", Value: u.Name},
 		{Name: "USER", Value: u.Name},
-		{Name: "SHELL", Value: orrery.DefaultShell},
+		{Name: "SHELL", Value: option.DefaultShell},
 	} {
 		if u.Credential != nil || env.Get(v.Name) == "" {
 			env.Set(v.Name, v.Value)
@@ -154,7 +154,7 @@ func findProgram(name, dir, path string) (string, error) {
 	if info, err := os.Stat(filepath.Join(dir, name)); err == nil && info.Mode().IsRegular() {
 		hint = fmt.Sprintf("; use ./%s for the file in the working directory", name)
 	}
-	return "", orrery.Invalidf("command %q: executable file not found in $PATH%s", name, hint)
+	return "", check.Invalidf("command %q: executable file not found in $PATH%s", name, hint)
 }
 
 // asScript returns cmd run by a shell if it is a script without an interpreter line, or nil.
@@ -165,7 +165,7 @@ func asScript(cmd *program, err error) *program {
 	if head := headOf(cmd); len(head) == 0 || bytes.IndexByte(head, 0) >= 0 {
 		return nil
 	}
-	return &program{orrery.DefaultShell, append([]string{orrery.DefaultShell, cmd.Path}, cmd.Args[1:]...), cmd.ProcAttr}
+	return &program{option.DefaultShell, append([]string{option.DefaultShell, cmd.Path}, cmd.Args[1:]...), cmd.ProcAttr}
 }
 
 // pathOf returns the path of cmd's program as seen from this process.
@@ -194,25 +194,25 @@ func startError(cmd *program, u platform.User, c command, err error) error {
 		info, statErr := os.Stat(cmd.Dir)
 		switch {
 		case statErr != nil:
-			return orrery.Invalidf("cwd %q: %v", cmd.Dir, cause.WithoutPath(statErr))
+			return check.Invalidf("cwd %q: %v", cmd.Dir, cause.WithoutPath(statErr))
 		case !info.IsDir():
-			return orrery.Invalidf("cwd %q is not a directory", cmd.Dir)
+			return check.Invalidf("cwd %q is not a directory", cmd.Dir)
 		case !u.CanEnter(cmd.Dir):
-			return orrery.Invalidf("cwd %q: %s may not enter it", cmd.Dir, u.Name)
+			return check.Invalidf("cwd %q: %s may not enter it", cmd.Dir, u.Name)
 		}
 	}
 	if errors.Is(err, syscall.EPERM) && u.Credential != nil {
-		return orrery.Invalidf("the agent cannot run it as %s: that needs root, or CAP_SETUID and CAP_SETGID", u.Name)
+		return check.Invalidf("the agent cannot run it as %s: that needs root, or CAP_SETUID and CAP_SETGID", u.Name)
 	}
 	if c.Script != "" && errors.Is(err, fs.ErrNotExist) {
-		return orrery.Invalidf("script: its interpreter %s does not exist on this member", cmd.Path)
+		return check.Invalidf("script: its interpreter %s does not exist on this member", cmd.Path)
 	}
 	if c.Shell && errors.Is(err, fs.ErrNotExist) {
 		if c.Operator != "" {
-			return orrery.Invalidf("command: needs a shell for %s, and %s does not exist on this member",
+			return check.Invalidf("command: needs a shell for %s, and %s does not exist on this member",
 				c.Operator, cmd.Path)
 		}
-		return orrery.Invalidf("shell %q does not exist on this member", cmd.Path)
+		return check.Invalidf("shell %q does not exist on this member", cmd.Path)
 	}
 	return fmt.Errorf("command %q: %w%s", c.Args[0], cause.WithoutPath(err), startHint(cmd, u, err))
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 )
 
-// job is a running shell attempt.
-type job struct {
+// runningJob is a running shell attempt.
+type runningJob struct {
 	reaper     *reaper
 	mark       platform.Mark // 0: the job is a processor
 	group      *group
@@ -33,7 +33,7 @@ type job struct {
 
 // Term sends TERM to all processes of the job. If the first one has already ended, it does
 // nothing.
-func (j *job) Term() bool {
+func (j *runningJob) Term() bool {
 	pids := j.possibleStrays() // before any TERM, so that the programs that a handler starts get none
 	alive, _ := j.reaper.signal(j.group, unix.SIGTERM)
 	if alive {
@@ -44,7 +44,7 @@ func (j *job) Term() bool {
 
 // Kill kills the job. Processes of another user, as after sudo, can only be killed through a
 // cgroup; without one, they are given up.
-func (j *job) Kill() {
+func (j *runningJob) Kill() {
 	j.killed.Store(true)
 	alive, err := j.reaper.signal(j.group, unix.SIGKILL)
 	if cgroupKilled := j.cgroup.kill(); cgroupKilled {
@@ -61,7 +61,7 @@ func (j *job) Kill() {
 
 // killMarked kills all descendants of a job that was told to stop, unless its cgroup can do that. It returns those that
 // remain. The descendants of a command that had already ended by itself are left to [job.killStrays].
-func (j *job) killMarked() (left []platform.Process) {
+func (j *runningJob) killMarked() (left []platform.Process) {
 	if j.mark == 0 || !j.group.signalled.Load() {
 		return nil
 	}
@@ -86,7 +86,7 @@ type leftovers struct {
 
 // cleanUp ends the remaining processes, or lists those that may stay. They get the same grace as
 // the first process.
-func (j *job) cleanUp() (r leftovers) {
+func (j *runningJob) cleanUp() (r leftovers) {
 	for deadline := time.Now().Add(leftoverGrace); j.reaper.hasOthers(j.group) &&
 		!j.killed.Load(); time.Sleep(pollInterval) {
 		if !j.group.signalled.Load() && time.Now().After(deadline) {
@@ -119,7 +119,7 @@ func (j *job) cleanUp() (r leftovers) {
 }
 
 // others returns the other processes of the job. If there are any, it reads all of /proc.
-func (j *job) others() (all []platform.Process) {
+func (j *runningJob) others() (all []platform.Process) {
 	pids, left := j.cgroup.processes(), j.reaper.hasOthers(j.group)
 	if len(pids) > 0 || left {
 		j.reaper.each(func(m platform.Process) {
@@ -136,7 +136,7 @@ func (j *job) others() (all []platform.Process) {
 
 // strays finds processes that have left the job's process group when there is no cgroup, by the
 // attempt's mark. Those in known are skipped.
-func (j *job) strays(known []platform.Process) []platform.Process {
+func (j *runningJob) strays(known []platform.Process) []platform.Process {
 	if j.mark == 0 {
 		return nil
 	}
@@ -168,7 +168,7 @@ func formatProcesses(all []platform.Process) string {
 }
 
 // remove releases the job's resources. Processes that stay keep their cgroup.
-func (j *job) remove(r leftovers) {
+func (j *runningJob) remove(r leftovers) {
 	j.reaper.forget(j.group)
 	if len(r.alive) > 0 {
 		j.cgroup.release()

@@ -19,7 +19,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
 	"github.com/orrery-scheduler/orrery/internal/execution"
@@ -46,7 +45,7 @@ type group struct {
 	reaped    bool                 // the first process was reaped
 	hasOthers bool                 // there were other processes left
 	signalled atomic.Bool          // the first process was signalled before it ended
-	cost      orrery.Cost          // of the processes that were reaped
+	cost      execution.Cost       // of the processes that were reaped
 }
 
 // program describes a process to start. Unlike an exec.Cmd, it has plain descriptors, and nothing

@@ -12,10 +12,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/diskqueue"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -301,7 +301,7 @@ func (g *resultsGuard) tryWrite(path string) room {
 		if err != nil {
 			return err
 		}
-		_, err = f.Write(make([]byte, orrery.MaxValueBytes))
+		_, err = f.Write(make([]byte, job.MaxValueBytes))
 		if errors.Join(err, f.Close()) == nil {
 			found = anyData
 		}

@@ -29,13 +29,13 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/diskqueue"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/plugin"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -60,7 +60,7 @@ type Config struct {
 	Log     *slog.Logger
 
 	// RecordGroup stores an attempt's process group, so that the next supervisor can kill it. It must not block.
-	RecordGroup func(fence orrery.Fence, pgid int)
+	RecordGroup func(fence execution.Fence, pgid int)
 }
 
 // New returns an executor that reaps child processes until ctx ends. Nothing else in the process
@@ -88,7 +88,7 @@ func (sh *Executor) Close() {
 // the names of the processes that survive.
 func (sh *Executor) KillOrphans(groups []*supervisorpb.Group, orphans platform.Victims) (survivors []string) {
 	for _, g := range groups {
-		sh.cgroups.kill(orrery.Fence(g.GetFence()))
+		sh.cgroups.kill(execution.Fence(g.GetFence()))
 	}
 	for _, p := range sh.reaper.kill(orphans) {
 		survivors = append(survivors, p.String())
@@ -185,7 +185,7 @@ func (sh *Executor) removeInput(u platform.User, c command) {
 }
 
 func (sh *Executor) run(
-	fence orrery.Fence, cmd *program, u platform.User, c command, out *task.Output, ended func(task.Exit),
+	fence execution.Fence, cmd *program, u platform.User, c command, out *task.Output, ended func(task.Exit),
 ) (_ task.Task, err error) {
 	var pipes pipes
 	defer pipes.closeChild()
@@ -201,7 +201,7 @@ func (sh *Executor) run(
 		return sh.prepare(func() error { return c.itemsFile.write(u, lines) })
 	})
 	if err != nil {
-		return nil, fmt.Errorf("write $%s: %w", jobs.ItemsVariable, err)
+		return nil, fmt.Errorf("write $%s: %w", job.ItemsVariable, err)
 	}
 	if c.Script != "" {
 		if err := sh.prepare(func() error { return c.scriptFile.write(u, []byte(c.Script)) }); err != nil {
@@ -218,7 +218,7 @@ func (sh *Executor) run(
 	if err := out.Begin(); err != nil {
 		return nil, err
 	}
-	j := &job{reaper: sh.reaper, keep: c.keep, unkillable: make(chan struct{}, 1)}
+	j := &runningJob{reaper: sh.reaper, keep: c.keep, unkillable: make(chan struct{}, 1)}
 	j.killRest = sync.OnceValue(j.killMarked)
 	if !c.detached {
 		j.mark = platform.NewMark(string(sh.Sockets), fence)
@@ -280,7 +280,7 @@ func (sh *Executor) run(
 // start starts the first process of a job in its cgroup. That needs a system call that is
 // missing before Linux 5.7 and blocked by many filters, such as systemd's RestrictNamespaces;
 // in that case, the process is moved there afterwards.
-func (sh *Executor) start(j *job, cmd *program) (err error) {
+func (sh *Executor) start(j *runningJob, cmd *program) (err error) {
 	if dir, ok := j.cgroup.open(); ok {
 		inCgroup := *cmd
 		inCgroup.Sys = new(*cmd.Sys)
@@ -303,7 +303,7 @@ func (sh *Executor) start(j *job, cmd *program) (err error) {
 	return nil
 }
 
-func (j *job) reason() string {
+func (j *runningJob) reason() string {
 	if why := j.killReason.Load(); why != nil {
 		return *why
 	}
@@ -341,7 +341,7 @@ const memoryInterval = time.Second
 
 // watchMemory kills j when its process group exceeds limit. It is used if no cgroup can enforce
 // that; memory that grows faster is left to the kernel.
-func watchMemory(j *job, limit int64, done <-chan struct{}) {
+func watchMemory(j *runningJob, limit int64, done <-chan struct{}) {
 	tick := time.NewTicker(memoryInterval)
 	defer tick.Stop()
 	for {

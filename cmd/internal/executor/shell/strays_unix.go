@@ -15,7 +15,7 @@ import (
 
 // possibleStrays returns the ids of the job's strays. Without a cgroup, the result also includes most other processes
 // of the machine, because reading their marks is slow. [job.owns] tells them apart.
-func (j *job) possibleStrays() (pids []int) {
+func (j *runningJob) possibleStrays() (pids []int) {
 	switch {
 	case j.cgroup != nil:
 		pids = j.cgroup.processes()
@@ -30,7 +30,7 @@ func (j *job) possibleStrays() (pids []int) {
 }
 
 // owns reports whether a result of [job.possibleStrays] is now the id of a process of the job.
-func (j *job) owns(pid int) bool {
+func (j *runningJob) owns(pid int) bool {
 	if j.cgroup != nil {
 		return slices.Contains(j.cgroup.processes(), pid)
 	}
@@ -38,7 +38,7 @@ func (j *job) owns(pid int) bool {
 }
 
 // termStrays sends TERM to those results of [job.possibleStrays] that belong to the job.
-func (j *job) termStrays(pids []int) {
+func (j *runningJob) termStrays(pids []int) {
 	for _, pid := range pids {
 		p, err := os.FindProcess(pid) // before the check: p refers to the same process even if its id is reused
 		if err != nil {
@@ -52,7 +52,7 @@ func (j *job) termStrays(pids []int) {
 }
 
 // hasStrays reports whether the job has any strays.
-func (j *job) hasStrays() bool {
+func (j *runningJob) hasStrays() bool {
 	if j.cgroup == nil && len(j.strays(nil)) > 0 { // this is quick, but misses a process whose parent is just ending
 		return true
 	}
@@ -61,7 +61,7 @@ func (j *job) hasStrays() bool {
 
 // killStrays kills the strays of an attempt that has failed by itself, so that they do not run beside a retry. Usually a
 // cgroup has done that already. killStrays returns the updated leftovers.
-func (j *job) killStrays(r leftovers) leftovers {
+func (j *runningJob) killStrays(r leftovers) leftovers {
 	if j.keep || j.group.signalled.Load() {
 		return r
 	}
@@ -80,7 +80,7 @@ func (j *job) killStrays(r leftovers) leftovers {
 }
 
 // killByMark kills the processes that have the job's mark, and returns those that remain.
-func (j *job) killByMark() []platform.Process {
+func (j *runningJob) killByMark() []platform.Process {
 	return j.reaper.kill(platform.Victims{Supervisor: unix.Getpgrp(), Marks: []platform.Mark{j.mark}})
 }
 

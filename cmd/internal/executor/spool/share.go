@@ -7,7 +7,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // Beyond the total limit, the scope that has most loses its oldest output, so that no team erases another's.
@@ -64,7 +64,7 @@ func removeLinks(file string) {
 }
 
 // CreatedNs returns what [Writer.OfExecution] was given for the output of an attempt, or 0 if that is not known.
-func (s *Spool) CreatedNs(a orrery.AttemptID) int64 {
+func (s *Spool) CreatedNs(a execution.AttemptID) int64 {
 	text, _ := os.Readlink(file(s.dir, a) + createdSuffix)
 	ns, _ := strconv.ParseInt(text, 10, 64)
 	return ns

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 func TestTheScopeWithMostLosesItsOutput(t *testing.T) {
@@ -49,7 +49,7 @@ func TestTheScopeWithMostLosesItsOutput(t *testing.T) {
 }
 
 func TestAStampLastsAsLongAsItsFile(t *testing.T) {
-	path, a := t.TempDir(), orrery.AttemptID{Execution: 1, N: 1}
+	path, a := t.TempDir(), execution.AttemptID{Execution: 1, N: 1}
 	d, err := spool.Create(path)
 	if err != nil {
 		t.Fatal(err)

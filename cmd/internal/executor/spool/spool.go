@@ -23,7 +23,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // Stream is an output stream of an attempt.
@@ -71,22 +72,22 @@ const (
 // Spool reads the output of this member's attempts.
 type Spool struct {
 	dir     string
-	running func(orrery.AttemptID) bool
+	running func(execution.AttemptID) bool
 
 	mu      sync.Mutex
-	indexes map[orrery.AttemptID]*index
+	indexes map[execution.AttemptID]*index
 }
 
 // Open returns a reader of the files in dir, which need not exist. running reports whether an
 // attempt may still write.
-func Open(dir string, running func(orrery.AttemptID) bool) *Spool {
+func Open(dir string, running func(execution.AttemptID) bool) *Spool {
 	return &Spool{dir: dir, running: running}
 }
 
-func file(dir string, a orrery.AttemptID) string { return filepath.Join(dir, a.String()) }
+func file(dir string, a execution.AttemptID) string { return filepath.Join(dir, a.String()) }
 
 // Remove deletes the output of an attempt that has ended, if there is any.
-func (s *Spool) Remove(a orrery.AttemptID) error {
+func (s *Spool) Remove(a execution.AttemptID) error {
 	if err := os.Remove(file(s.dir, a)); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -96,8 +97,8 @@ func (s *Spool) Remove(a orrery.AttemptID) error {
 // Read calls each for the records of a stream, starting at an offset, which is 0 or the Next of
 // a record or an End, until it returns an error. For a failure, the last record says why, as a
 // line on stderr. If the attempt wrote nothing here, or its output was deleted, the error is
-// orrery.NotFound.
-func (s *Spool) Read(a orrery.AttemptID, stream Stream, offset int64, each func(Record) error) (End, error) {
+// check.NotFound.
+func (s *Spool) Read(a execution.AttemptID, stream Stream, offset int64, each func(Record) error) (End, error) {
 	last := []byte("\n")
 	known := offset == 0
 	end, why, err := s.read(a, stream, offset, func(r Record) error {
@@ -128,10 +129,10 @@ func ownLine(text string, last []byte) []byte {
 }
 
 // open opens the file of an attempt.
-func (s *Spool) open(a orrery.AttemptID) (*os.File, error) {
+func (s *Spool) open(a execution.AttemptID) (*os.File, error) {
 	f, err := os.Open(file(s.dir, a))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, orrery.Errorf(orrery.NotFound, "output of attempt %v: not found on this member", a)
+		return nil, check.Errorf(check.NotFound, "output of attempt %v: not found on this member", a)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read output of attempt %v: %w", a, err)
@@ -141,7 +142,7 @@ func (s *Spool) open(a orrery.AttemptID) (*os.File, error) {
 
 // read reads the attempt's own output; why is a record with the reason of a failure.
 func (s *Spool) read(
-	a orrery.AttemptID, stream Stream, offset int64, each func(Record) error,
+	a execution.AttemptID, stream Stream, offset int64, each func(Record) error,
 ) (end End, why Record, err error) {
 	end.Next = offset
 	f, err := s.open(a)
@@ -150,7 +151,7 @@ func (s *Spool) read(
 	}
 	defer f.Close()
 	if _, err := f.Seek(offset, io.SeekStart); err != nil {
-		return end, why, orrery.Invalidf(
+		return end, why, check.Invalidf(
 			"output of attempt %v: offset %d: expected 0 or an offset from an earlier response",
 			a, offset,
 		)
@@ -214,16 +215,16 @@ const pollEvery = 100 * time.Millisecond
 
 // Follow is like Read, but waits for more output, even for the first, until the attempt has
 // ended. If ctx ends first, it returns ctx's error. If the attempt ends without output, the
-// error is orrery.NotFound.
+// error is check.NotFound.
 func (s *Spool) Follow(
-	ctx context.Context, a orrery.AttemptID, stream Stream, offset int64, each func(Record) error,
+	ctx context.Context, a execution.AttemptID, stream Stream, offset int64, each func(Record) error,
 ) (End, error) {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
 	for {
 		runs := s.running(a) // before reading, so that no output is missed
 		end, err := s.Read(a, stream, offset, each)
-		missing := orrery.CodeOf(err) == orrery.NotFound
+		missing := check.CodeOf(err) == check.NotFound
 		switch {
 		case err != nil && !missing, end.Ended:
 			return end, err
@@ -241,7 +242,7 @@ func (s *Spool) Follow(
 }
 
 // Tail returns the end of a stream as a record shows it, in at most n bytes: see [Tail.Show].
-func (s *Spool) Tail(a orrery.AttemptID, stream Stream, n int) ([]byte, error) {
+func (s *Spool) Tail(a execution.AttemptID, stream Stream, n int) ([]byte, error) {
 	t, err := s.Text(a, stream)
 	if err != nil {
 		return nil, err

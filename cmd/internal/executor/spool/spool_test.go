@@ -14,11 +14,12 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 )
 
@@ -45,8 +46,8 @@ func TestDirectoryDeleted(t *testing.T) {
 	}
 }
 
-func attempt(n int) orrery.AttemptID {
-	return orrery.AttemptID{Execution: orrery.ExecutionID(n), N: 1}
+func attempt(n int) execution.AttemptID {
+	return execution.AttemptID{Execution: execution.ID(n), N: 1}
 }
 
 func create(t *testing.T, l spool.Limits) (*spool.Dir, string) {
@@ -60,7 +61,7 @@ func create(t *testing.T, l spool.Limits) (*spool.Dir, string) {
 	return d, path
 }
 
-func text(t *testing.T, s *spool.Spool, a orrery.AttemptID, stream spool.Stream) string {
+func text(t *testing.T, s *spool.Spool, a execution.AttemptID, stream spool.Stream) string {
 	t.Helper()
 	b, err := s.Tail(a, stream, 1<<20)
 	if err != nil {
@@ -129,7 +130,7 @@ func TestStreamsAreSeparate(t *testing.T) {
 func TestNoOutputNoFile(t *testing.T) {
 	d, path := create(t, spool.Limits{})
 	d.Writer(attempt(1)).Close()
-	if _, err := d.Reader().Tail(attempt(1), spool.Any, 1); orrery.CodeOf(err) != orrery.NotFound {
+	if _, err := d.Reader().Tail(attempt(1), spool.Any, 1); check.CodeOf(err) != check.NotFound {
 		t.Error(err)
 	}
 	if names, _ := os.ReadDir(path); len(names) != 0 {
@@ -269,7 +270,7 @@ func TestFollow(t *testing.T) {
 	d, path := create(t, spool.Limits{})
 	var runs atomic.Bool
 	runs.Store(true)
-	s := spool.Open(path, func(orrery.AttemptID) bool { return runs.Load() })
+	s := spool.Open(path, func(execution.AttemptID) bool { return runs.Load() })
 	heard := make(chan string, 100)
 	type result struct {
 		end spool.End
@@ -278,7 +279,7 @@ func TestFollow(t *testing.T) {
 	done := make(chan result, 1)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	follow := func(a orrery.AttemptID) {
+	follow := func(a execution.AttemptID) {
 		end, err := s.Follow(ctx, a, spool.Any, 0, func(r spool.Record) error { heard <- string(r.Data); return nil })
 		done <- result{end, err}
 	}
@@ -305,7 +306,7 @@ func TestFollow(t *testing.T) {
 		t.Error(r)
 	}
 	// One that never wrote, and one that takes too long.
-	if _, err := s.Follow(ctx, attempt(3), spool.Any, 0, nil); orrery.CodeOf(err) != orrery.NotFound {
+	if _, err := s.Follow(ctx, attempt(3), spool.Any, 0, nil); check.CodeOf(err) != check.NotFound {
 		t.Error(err)
 	}
 	runs.Store(true)
@@ -330,11 +331,11 @@ func TestDamage(t *testing.T) {
 			t.Errorf("%q: %v", content, err)
 		}
 	}
-	if _, err := d.Reader().Read(attempt(1), spool.Any, -1, nil); orrery.CodeOf(err) != orrery.Invalid {
+	if _, err := d.Reader().Read(attempt(1), spool.Any, -1, nil); check.CodeOf(err) != check.Invalid {
 		t.Error(err)
 	}
 	_, err := spool.Open("/dev/null", nil).Text(attempt(1), spool.Any)
-	if err == nil || orrery.CodeOf(err) == orrery.NotFound {
+	if err == nil || check.CodeOf(err) == check.NotFound {
 		t.Errorf("error %v for a folder that is none", err)
 	}
 }

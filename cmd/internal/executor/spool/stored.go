@@ -10,20 +10,21 @@ import (
 	"os"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // The records of a file as they are stored, for copies of it.
 
 // Has reports whether an attempt has a file. It is true if that cannot be determined.
-func (s *Spool) Has(a orrery.AttemptID) bool {
+func (s *Spool) Has(a execution.AttemptID) bool {
 	_, err := os.Stat(file(s.dir, a))
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
 // Stored calls each for the complete records from an offset, including the one that ends the file, until it returns
-// false. Without a file, the error is orrery.NotFound; for a damaged one, orrery.Invalid.
-func (s *Spool) Stored(a orrery.AttemptID, offset int64, each func(Record) bool) error {
+// false. Without a file, the error is check.NotFound; for a damaged one, check.Invalid.
+func (s *Spool) Stored(a execution.AttemptID, offset int64, each func(Record) bool) error {
 	f, err := s.open(a)
 	if err != nil {
 		return err
@@ -37,7 +38,7 @@ func (s *Spool) Stored(a orrery.AttemptID, offset int64, each func(Record) bool)
 		case errors.As(err, new(*fs.PathError)):
 			return fmt.Errorf("output of attempt %v at %d: %w", a, offset, err)
 		case err != nil:
-			return orrery.Invalidf("output of attempt %v at %d: %v", a, offset, err)
+			return check.Invalidf("output of attempt %v at %d: %v", a, offset, err)
 		}
 		rec = rec.From(offset)
 		offset = rec.Next

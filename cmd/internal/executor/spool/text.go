@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // Text is the content of an output stream when it was opened, as returned by [Spool.Read], with
@@ -31,8 +31,8 @@ type Text struct {
 }
 
 // Text opens the output written so far. If the attempt wrote nothing here, or its output was
-// deleted, the error is orrery.NotFound.
-func (s *Spool) Text(a orrery.AttemptID, stream Stream) (*Text, error) {
+// deleted, the error is check.NotFound.
+func (s *Spool) Text(a execution.AttemptID, stream Stream) (*Text, error) {
 	f, err := s.open(a)
 	if err != nil {
 		return nil, err
@@ -207,12 +207,12 @@ type mark struct {
 	at        time.Time // of the record that ends the file; zero: there is none
 }
 
-func (s *Spool) indexOf(a orrery.AttemptID) *index {
+func (s *Spool) indexOf(a execution.AttemptID) *index {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.indexes[a] == nil {
 		if len(s.indexes) >= mostIndexes || s.indexes == nil {
-			s.indexes = map[orrery.AttemptID]*index{}
+			s.indexes = map[execution.AttemptID]*index{}
 		}
 		s.indexes[a] = &index{}
 	}

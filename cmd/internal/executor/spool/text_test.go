@@ -11,8 +11,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // For any output and result, a range of the text equals that range of a full read, and following from
@@ -114,7 +114,7 @@ func TestTextIsAReader(t *testing.T) {
 	if _, err := text.Seek(-1, io.SeekStart); err == nil {
 		t.Error("seeking to a negative position succeeded")
 	}
-	if _, err := d.Reader().Text(attempt(2), spool.Any); orrery.CodeOf(err) != orrery.NotFound {
+	if _, err := d.Reader().Text(attempt(2), spool.Any); check.CodeOf(err) != check.NotFound {
 		t.Error(err)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // Limits bound the stored output. Zero fields mean their defaults.
@@ -138,7 +138,7 @@ func (d *Dir) nextToDelete(before time.Time, busy map[string]int) (scope string,
 // concurrent use.
 type Writer struct {
 	dir       *Dir
-	attempt   orrery.AttemptID
+	attempt   execution.AttemptID
 	scope     string
 	createdNs int64
 	limit     int64
@@ -155,7 +155,7 @@ type Writer struct {
 }
 
 // Writer returns the writer for an attempt without touching the disk.
-func (d *Dir) Writer(a orrery.AttemptID) *Writer {
+func (d *Dir) Writer(a execution.AttemptID) *Writer {
 	return &Writer{dir: d, attempt: a, limit: d.limits.Load().Attempt}
 }
 
@@ -189,7 +189,7 @@ func (w *Writer) OfExecution(createdNs int64) *Writer {
 
 // Resume returns a writer that continues the output of an attempt whose supervisor died, after
 // calling each for its records.
-func (d *Dir) Resume(a orrery.AttemptID, each func(Record)) *Writer {
+func (d *Dir) Resume(a execution.AttemptID, each func(Record)) *Writer {
 	w := d.Writer(a)
 	f, err := os.OpenFile(file(d.path, a), os.O_WRONLY, 0)
 	if err != nil {
@@ -300,7 +300,7 @@ func (w *Writer) Close() (truncated bool, err error) {
 	return w.truncated, w.err
 }
 
-func (d *Dir) ended(a orrery.AttemptID, scope string, size int64) {
+func (d *Dir) ended(a execution.AttemptID, scope string, size int64) {
 	d.mu.Lock()
 	d.countFile(scope, closed{a.String(), cost(size), time.Now()})
 	d.mu.Unlock()
@@ -309,5 +309,5 @@ func (d *Dir) ended(a orrery.AttemptID, scope string, size int64) {
 
 // Reader returns a reader of the directory that considers all attempts ended.
 func (d *Dir) Reader() *Spool {
-	return Open(d.path, func(orrery.AttemptID) bool { return false })
+	return Open(d.path, func(execution.AttemptID) bool { return false })
 }

@@ -7,9 +7,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -17,9 +18,9 @@ import (
 const manyCalls = 3*startBatch + 5
 
 // callMany orders calls with the fences from 1 to manyCalls at once. Each succeeds as soon as it has started.
-func (b *bubble) callMany(onPlan, onStart func(orrery.Fence)) {
-	b.executors[orrery.ExecutorHTTP] = func(run *orrerypb.RunAttempt, _ *supervisorpb.Settings) (task.Plan, error) {
-		fence := orrery.Fence(run.GetAttempt().GetFence())
+func (b *bubble) callMany(onPlan, onStart func(execution.Fence)) {
+	b.executors[option.ExecutorHTTP] = func(run *orrerypb.RunAttempt, _ *supervisorpb.Settings) (task.Plan, error) {
+		fence := execution.Fence(run.GetAttempt().GetFence())
 		onPlan(fence)
 		return task.Plan{Start: func(_ *task.Output, ended func(task.Exit)) (task.Task, error) {
 			onStart(fence)
@@ -30,7 +31,7 @@ func (b *bubble) callMany(onPlan, onStart func(orrery.Fence)) {
 	b.order(func() {
 		for fence := range uint64(manyCalls) {
 			run := held(fence+1, nil).Run
-			run.Executor = orrery.ExecutorHTTP
+			run.Executor = option.ExecutorHTTP
 			b.start(&supervisorpb.Start{Run: run})
 		}
 	})
@@ -38,8 +39,8 @@ func (b *bubble) callMany(onPlan, onStart func(orrery.Fence)) {
 
 func (b *bubble) expectAllSucceeded(t *testing.T) {
 	t.Helper()
-	for fence := range orrery.Fence(manyCalls) {
-		if reason := b.reason(fence + 1); reason != orrery.ReasonNone {
+	for fence := range execution.Fence(manyCalls) {
+		if reason := b.reason(fence + 1); reason != execution.ReasonNone {
 			t.Errorf("call %d: %q", fence+1, reason)
 		}
 	}
@@ -50,7 +51,7 @@ func TestCallsAreWrittenBeforeTheyStartAndAsSoonAsTheyEnd(t *testing.T) {
 		b := newBubble(t)
 		defer b.over()
 		b.journal.synced = time.Now() // the next sync waits
-		b.callMany(func(orrery.Fence) {}, func(fence orrery.Fence) {
+		b.callMany(func(execution.Fence) {}, func(fence execution.Fence) {
 			if !slices.Contains(fencesIn(t, b.journal.path), fence) {
 				t.Errorf("call %d starts without a record", fence)
 			}
@@ -71,18 +72,18 @@ func TestCallsAreWrittenBeforeTheyStartAndAsSoonAsTheyEnd(t *testing.T) {
 }
 
 func TestASlowPlanDelaysNoOtherCall(t *testing.T) {
-	for _, slow := range []orrery.Fence{1, 2, startBatch, manyCalls} {
+	for _, slow := range []execution.Fence{1, 2, startBatch, manyCalls} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newBubble(t)
 			defer b.over()
 			var started atomic.Int32
 			release := make(chan struct{})
-			plan := func(fence orrery.Fence) {
+			plan := func(fence execution.Fence) {
 				if fence == slow {
 					<-release
 				}
 			}
-			b.callMany(plan, func(orrery.Fence) { started.Add(1) })
+			b.callMany(plan, func(execution.Fence) { started.Add(1) })
 			if n := started.Load(); n != manyCalls-1 {
 				t.Errorf("while call %d is planned, %d of %d others have started", slow, n, manyCalls-1)
 			}
@@ -99,7 +100,7 @@ func TestCallsRunAndAreReportedIfTheDiskFails(t *testing.T) {
 		var unrecorded atomic.Bool
 		b.onUnrecorded = func() { unrecorded.Store(true) }
 		b.journal.file.Close()
-		b.callMany(func(orrery.Fence) {}, func(fence orrery.Fence) {
+		b.callMany(func(execution.Fence) {}, func(fence execution.Fence) {
 			if !unrecorded.Load() {
 				t.Errorf("call %d starts while the journal counts as complete", fence)
 			}

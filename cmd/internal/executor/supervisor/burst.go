@@ -3,9 +3,9 @@ package supervisor
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -21,7 +21,7 @@ type burst struct{ from, until time.Time }
 
 // afterQuiet calls record in a new goroutine, once the end of an attempt may be recorded.
 func (b burst) afterQuiet(run *orrerypb.RunAttempt, record func()) {
-	if now := time.Now(); now.After(b.from) && now.Before(b.until) && orrery.IsCall(run.GetExecutor()) {
+	if now := time.Now(); now.After(b.from) && now.Before(b.until) && option.IsCall(run.GetExecutor()) {
 		time.AfterFunc(b.until.Sub(now), record)
 		return
 	}

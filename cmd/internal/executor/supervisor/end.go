@@ -9,13 +9,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/diskqueue"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/health"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/work"
 )
 
@@ -45,7 +45,7 @@ func (s *Supervisor) exited(p *process, e task.Exit) {
 	refusal := cmp.Or(p.refusal, e.Refusal)
 	switch {
 	case s.finished: // the journal may be closed: the next supervisor finds the result
-	case refusal != "" && (p.reason == "" || p.reason == orrery.ReasonTimeout): // the disk may have used up the timeout
+	case refusal != "" && (p.reason == "" || p.reason == execution.ReasonTimeout): // the disk may have used up the timeout
 		s.refuse(p, refusal)
 	case e.Unstarted && execution.IsLoss(cmp.Or(p.reason, e.Reason)):
 		s.refuse(p, unstartedCause(p.failureLine(cmp.Or(p.reason, e.Reason), e)))
@@ -62,16 +62,16 @@ func (s *Supervisor) exited(p *process, e task.Exit) {
 }
 
 // ownEnd returns the reason and the exit that count for a task that Orrery has not ended.
-func ownEnd(e task.Exit, masks task.Masks) (orrery.Reason, task.Exit) {
+func ownEnd(e task.Exit, masks task.Masks) (execution.Reason, task.Exit) {
 	switch {
 	case e.Reason != "":
 		return e.Reason, e
 	case !e.Succeeded():
-		return orrery.ReasonExit, e
+		return execution.ReasonExit, e
 	case e.BadResults != nil:
-		return orrery.ReasonResults, task.Exit{Message: masks.Apply(e.BadResults.Error()), Cost: e.Cost}
+		return execution.ReasonResults, task.Exit{Message: masks.Apply(e.BadResults.Error()), Cost: e.Cost}
 	}
-	return orrery.ReasonNone, e
+	return execution.ReasonNone, e
 }
 
 // unstartedCause returns the refusal of a task that would have been lost for a reason, but has not started.
@@ -80,11 +80,11 @@ func unstartedCause(why string) string { return health.UnstartedPhrase + ": " + 
 // refuse ends an attempt that has had no effect because of a fault of this machine, such as "too many open files". The
 // leader places the attempt again.
 func (s *Supervisor) refuse(p *process, cause string) {
-	s.end(p, orrery.ReasonRefused, task.Exit{Code: task.ExitNotStarted, Refusal: cause})
+	s.end(p, execution.ReasonRefused, task.Exit{Code: task.ExitNotStarted, Refusal: cause})
 }
 
 // end handles any end of a process. The agent is informed once it is recorded.
-func (s *Supervisor) end(p *process, reason orrery.Reason, e task.Exit) {
+func (s *Supervisor) end(p *process, reason execution.Reason, e task.Exit) {
 	for _, t := range p.timers {
 		t.Stop()
 	}
@@ -97,7 +97,7 @@ func (s *Supervisor) end(p *process, reason orrery.Reason, e task.Exit) {
 	p.result.Cost = e.Cost
 	p.result.RetryAfter = e.RetryAfter
 	p.outputCut = e.OutputCut
-	p.result.Succeeded = reason == orrery.ReasonNone
+	p.result.Succeeded = reason == execution.ReasonNone
 	switch {
 	case p.remote != nil && !e.At.IsZero() && s.now().Sub(e.At) > noticedLate:
 		p.result.Finished = p.result.Started.Add(max(0, e.At.Sub(p.result.Started)))
@@ -108,7 +108,7 @@ func (s *Supervisor) end(p *process, reason orrery.Reason, e task.Exit) {
 	default:
 		p.result.Finished = s.now().Round(0)
 	}
-	if reason == orrery.ReasonStartFailed || p.refusal != "" {
+	if reason == execution.ReasonStartFailed || p.refusal != "" {
 		p.result.Started = time.Time{}
 	}
 	p.failure = p.failureLine(reason, e)
@@ -234,7 +234,7 @@ func (s *Supervisor) recorded(p *process) {
 }
 
 // forget drops what is known about an ended process.
-func (s *Supervisor) forget(fence orrery.Fence) {
+func (s *Supervisor) forget(fence execution.Fence) {
 	p := s.processes[fence]
 	if p == nil || p.step != ended {
 		return
@@ -269,24 +269,24 @@ func (s *Supervisor) logUnforgotten(err error) {
 }
 
 // failureLine returns the first line in the record of a failed attempt.
-func (p *process) failureLine(reason orrery.Reason, e task.Exit) string {
+func (p *process) failureLine(reason execution.Reason, e task.Exit) string {
 	line, end := "", "killed"
 	switch {
-	case e.Unstarted && reason != orrery.ReasonTimeout:
+	case e.Unstarted && reason != execution.ReasonTimeout:
 		end = "not started"
 	case e.Survived, p.remote != nil && e.Code == 0:
 		end = "asked to stop"
-	case orrery.IsCall(p.run.GetExecutor()):
+	case option.IsCall(p.run.GetExecutor()):
 		end = "aborted"
 	}
 	switch reason {
-	case orrery.ReasonNone:
+	case execution.ReasonNone:
 		return ""
-	case orrery.ReasonExit, orrery.ReasonStartFailed, orrery.ReasonResults, orrery.ReasonParameters:
+	case execution.ReasonExit, execution.ReasonStartFailed, execution.ReasonResults, execution.ReasonParameters:
 		line = cmp.Or(e.Message, fmt.Sprintf("exit status %d", e.Code))
 	case e.Reason:
 		line = e.Message
-	case orrery.ReasonTimeout:
+	case execution.ReasonTimeout:
 		line = end + " after its timeout of " + text.FormatDuration(p.timeout)
 		if e.Step != "" {
 			line += ": could not " + e.Step
@@ -308,8 +308,8 @@ func (p *process) failureLine(reason orrery.Reason, e task.Exit) string {
 
 // KilledByAgent corrects the result of an attempt that the agent has killed for a reason. Its supervisor has only seen
 // a signal, or has died.
-func KilledByAgent(r orrery.Result, reason orrery.Reason) orrery.Result {
-	if r.Reason != orrery.ReasonExit && r.Reason != orrery.ReasonRestarted {
+func KilledByAgent(r execution.Result, reason execution.Reason) execution.Result {
+	if r.Reason != execution.ReasonExit && r.Reason != execution.ReasonRestarted {
 		return r
 	}
 	_, output, _ := bytes.Cut(r.Output, []byte("\n")) // the first line says why it has failed
@@ -320,23 +320,23 @@ func KilledByAgent(r orrery.Result, reason orrery.Reason) orrery.Result {
 }
 
 // describeReason explains why an attempt was ended.
-func describeReason(reason orrery.Reason) string {
+func describeReason(reason execution.Reason) string {
 	switch reason {
-	case orrery.ReasonUser:
+	case execution.ReasonUser:
 		return "it was cancelled"
-	case orrery.ReasonReplaced:
+	case execution.ReasonReplaced:
 		return "a newer execution replaced it"
-	case orrery.ReasonDeadline:
+	case execution.ReasonDeadline:
 		return "its execution reached its deadline"
-	case orrery.ReasonStartDeadline:
+	case execution.ReasonStartDeadline:
 		return "its start_deadline passed"
-	case orrery.ReasonDeleted:
+	case execution.ReasonDeleted:
 		return "its job was deleted"
-	case orrery.ReasonCutOff:
+	case execution.ReasonCutOff:
 		return "this member lost contact with the leader, which may start it elsewhere"
-	case orrery.ReasonShutdown:
+	case execution.ReasonShutdown:
 		return "this member was stopped"
-	case orrery.ReasonRestarted:
+	case execution.ReasonRestarted:
 		return "the supervisor of its member ended"
 	}
 	return strings.ReplaceAll(string(reason), "_", " ")

@@ -12,8 +12,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -56,14 +57,14 @@ func TestJournal(t *testing.T) {
 			switch rapid.SampledFrom([]string{"group", "end", "forget", "reopen"}).Draw(t, "what") {
 			case "group":
 				// After an end: the group of its processors.
-				err = j.recordGroup(orrery.Fence(fence), int(fence))
+				err = j.recordGroup(execution.Fence(fence), int(fence))
 				groups[fence] = true
 			case "end":
 				err = j.recordEnd(held(fence, nil))
 				ends[fence] = true
 				delete(groups, fence)
 			case "forget":
-				err = j.forget(orrery.Fence(fence))
+				err = j.forget(execution.Fence(fence))
 				delete(ends, fence)
 				delete(groups, fence)
 			case "reopen":
@@ -134,7 +135,7 @@ func TestJournalStaysSmall(t *testing.T) {
 		writers.Go(func() {
 			for i := range uint64(500) {
 				fence := 1 + w*500 + i
-				err := errors.Join(j.recordEnd(held(fence, make([]byte, 4<<10))), j.forget(orrery.Fence(fence)))
+				err := errors.Join(j.recordEnd(held(fence, make([]byte, 4<<10))), j.forget(execution.Fence(fence)))
 				if err != nil {
 					errs <- err
 					return
@@ -183,8 +184,8 @@ func TestAgentsOfOneBoot(t *testing.T) {
 // A batch of processes does not wait for the next regular sync. Calls do: they hold hardly any slots.
 func TestBatchIsSyncedAtOnce(t *testing.T) {
 	for executor, want := range map[string]time.Duration{
-		orrery.ExecutorShell: 0,
-		orrery.ExecutorHTTP:  3 * syncInterval,
+		option.ExecutorShell: 0,
+		option.ExecutorHTTP:  3 * syncInterval,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			j := reopen(t, filepath.Join(t.TempDir(), "journal"))
@@ -211,7 +212,7 @@ func TestBatchIsSyncedAtOnce(t *testing.T) {
 }
 
 // fencesIn returns the fences of the results that the next supervisor would find.
-func fencesIn(t *testing.T, path string) (fences []orrery.Fence) {
+func fencesIn(t *testing.T, path string) (fences []execution.Fence) {
 	j, err := openJournal(path, nil)
 	if err != nil {
 		t.Error(err)
@@ -233,7 +234,7 @@ func TestRecordsAddedDuringARewriteAreInBothFiles(t *testing.T) {
 	before := fencesIn(t, j.path)
 	err = errors.Join(err, j.rewrite(current))
 	after := fencesIn(t, j.path)
-	if want := []orrery.Fence{2, 3}; err != nil || !slices.Equal(before, want) || !slices.Equal(after, want) {
+	if want := []execution.Fence{2, 3}; err != nil || !slices.Equal(before, want) || !slices.Equal(after, want) {
 		t.Errorf("the old file has %v and the new one %v, want %v; %v", before, after, want, err)
 	}
 }
@@ -248,7 +249,7 @@ func TestABadRecordDoesNotFailItsBatch(t *testing.T) {
 	if errs := <-synced; errs[0] != nil || errs[1] == nil || errs[2] != nil {
 		t.Errorf("errors %v, want only the second", errs)
 	}
-	if found := fencesIn(t, j.path); !slices.Equal(found, []orrery.Fence{1, 3}) {
+	if found := fencesIn(t, j.path); !slices.Equal(found, []execution.Fence{1, 3}) {
 		t.Errorf("found %v", found)
 	}
 }

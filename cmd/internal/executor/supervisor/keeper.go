@@ -4,10 +4,10 @@ import (
 	"errors"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/diskqueue"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/health"
 	wire "github.com/orrery-scheduler/orrery/proto"
 )
@@ -84,7 +84,7 @@ func (k *keeper) Secrets() (map[string]string, error) {
 
 // setSecrets passes secrets to the task that awaits them.
 func (s *Supervisor) setSecrets(o *supervisorpb.Secrets) {
-	p := s.processes[orrery.Fence(o.GetFence())]
+	p := s.processes[execution.Fence(o.GetFence())]
 	if p != nil && p.remote != nil && p.remote.secrets != nil {
 		p.remote.secrets <- o
 		p.remote.secrets = nil

@@ -3,7 +3,7 @@ package supervisor
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/health"
 )
 
@@ -39,7 +39,7 @@ func (s *Supervisor) setLease(until time.Duration) {
 }
 
 // setLeased changes whether the lease ends a process.
-func (s *Supervisor) setLeased(fence orrery.Fence, leased bool) {
+func (s *Supervisor) setLeased(fence execution.Fence, leased bool) {
 	if p := s.processes[fence]; p != nil && p.leased != leased {
 		p.leased = leased
 		s.recordChange(p)
@@ -60,11 +60,11 @@ func (s *Supervisor) enforceLease(p *process) {
 	left := s.leaseEnd - s.boot()
 	switch {
 	case left <= 0:
-		s.stop(p, orrery.ReasonCutOff)
+		s.stop(p, execution.ReasonCutOff)
 		p.task.Kill()
 		return
 	case left <= p.grace:
-		s.stop(p, orrery.ReasonCutOff)
+		s.stop(p, execution.ReasonCutOff)
 	default:
 		left -= p.grace
 	}

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // Permits let an agent take back a start from a supervisor that does not answer. A permit is a deadline a few seconds
@@ -26,7 +26,7 @@ var errAgentGone = errors.New("the agent has ended before the attempt could begi
 // setPermit handles a permit of the agent a.
 func (s *Supervisor) setPermit(a *session, permit *supervisorpb.Permit) {
 	for _, fence := range permit.GetWithdrawn() {
-		p := s.processes[orrery.Fence(fence)]
+		p := s.processes[execution.Fence(fence)]
 		if p == nil || p.step >= recording {
 			continue
 		}
@@ -57,7 +57,7 @@ func (s *Supervisor) awaitPermit(p *process) error {
 		}
 		s.permitChanged.Wait()
 		if p.step == starting && s.pastStartDeadline(p) {
-			s.stop(p, orrery.ReasonStartDeadline)
+			s.stop(p, execution.ReasonStartDeadline)
 		}
 	}
 }

@@ -3,12 +3,13 @@ package supervisor
 import (
 	"maps"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/processor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/internal/codec"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -42,9 +43,9 @@ func (s *Supervisor) plan(o *supervisorpb.Start, settings *supervisorpb.Settings
 // MissingSetting says how to enable an executor that the settings leave off, and is "" for any other.
 func MissingSetting(executor string, s *supervisorpb.Settings) string {
 	switch {
-	case executor == orrery.ExecutorDocker && s.GetDocker() == "":
+	case executor == option.ExecutorDocker && s.GetDocker() == "":
 		return "set docker to the socket of Docker or Podman"
-	case executor == orrery.ExecutorKubernetes && s.GetKubernetesNamespace() == "":
+	case executor == option.ExecutorKubernetes && s.GetKubernetesNamespace() == "":
 		return "set kubernetes-namespace to the namespace for its pods"
 	}
 	return ""
@@ -54,12 +55,12 @@ func MissingSetting(executor string, s *supervisorpb.Settings) string {
 // plugin named kubernetes has unchecked options, which the built-in executor must neither ignore nor show in a pod.
 func meantExecutor(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (string, error) {
 	switch {
-	case run.GetExecutor() != orrery.ExecutorKubernetes:
+	case run.GetExecutor() != option.ExecutorKubernetes:
 		return run.GetExecutor(), nil
 	case s.GetKubernetesNamespace() == "":
 		return option.PluginKubernetes, nil
 	}
-	options, _ := option.OfExecutor(orrery.ExecutorKubernetes)
+	options, _ := option.OfExecutor(option.ExecutorKubernetes)
 	return options.Name, options.Check(run.GetExecutorConfig())
 }
 
@@ -68,10 +69,10 @@ func filled(run *orrerypb.RunAttempt, executor string, secrets map[string]string
 	params := map[string]string{}
 	maps.Copy(params, run.GetParams().GetPlain())
 	for name := range run.GetParams().GetSealed() {
-		params[name] = secrets[orrery.SealedName(name)]
+		params[name] = secrets[option.SealedName(name)]
 	}
 	withDate := maps.Clone(params)
-	withDate[orrery.DateParam] = orrery.Date(run.GetDate()).String()
+	withDate[job.DateParam] = schedule.Date(run.GetDate()).String()
 	if run.GetLegacy() {
 		withDate = nil
 	}

@@ -16,13 +16,15 @@ import (
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/plugin"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/processor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -43,7 +45,7 @@ func (s *Supervisor) runProcessors(p *process, truncated bool) {
 		if proc.Receiver != nil {
 			where = "output goes to " + proc.Receiver.String()
 		}
-		if proc.Name == orrery.ProcessorFiles {
+		if proc.Name == option.ProcessorFiles {
 			path, err := s.writeFile(p, proc.Dir)
 			if err != nil {
 				s.log.Warn("output was not written to a file", "job", p.run.GetJob(), "attempt", p.id, "error", err)
@@ -66,14 +68,14 @@ func (s *Supervisor) runProcessors(p *process, truncated bool) {
 func (s *Supervisor) recordUnprocessed(p *process, all []processor.Config, truncated bool) {
 	var slow []string
 	for _, proc := range all {
-		if proc.Name != orrery.ProcessorLog { // handled by the agent
+		if proc.Name != option.ProcessorLog { // handled by the agent
 			slow = append(slow, proc.Name)
 		}
 	}
 	if slow == nil {
 		return
 	}
-	without := spool.NewTail(orrery.MaxChainOutput)
+	without := spool.NewTail(execution.MaxChainOutput)
 	without.Write(p.out.Tail.Bytes())
 	without.Write(task.NoteLine(
 		fmt.Sprintf("processor %s: interrupted: the supervisor exited", strings.Join(slow, ", ")), without,
@@ -103,7 +105,7 @@ func (s *Supervisor) copyOutput(p *process, to io.Writer) error {
 		_, err := to.Write(r.Data)
 		return err
 	})
-	if orrery.CodeOf(err) == orrery.NotFound { // no output
+	if check.CodeOf(err) == check.NotFound { // no output
 		err = nil
 		if p.failure != "" {
 			_, err = to.Write(spool.Own(p.failure))
@@ -144,14 +146,14 @@ func (s *Supervisor) planPlugin(run *orrerypb.RunAttempt, settings *supervisorpb
 	name := run.GetExecutor()
 	path := plugin.Find(settings.GetPluginDirs(), plugin.Executor, name)
 	if cure := MissingSetting(name, settings); path == "" && cure != "" {
-		return task.Plan{}, orrery.Invalidf("executor %s is not enabled on this member: %s", name, cure)
+		return task.Plan{}, check.Invalidf("executor %s is not enabled on this member: %s", name, cure)
 	}
 	if path == "" || s.planPluginCall == nil {
 		text := "expected one of " + strings.Join(slices.Sorted(maps.Keys(s.executors)), ", ")
 		if dirs := settings.GetPluginDirs(); s.planPluginCall != nil && len(dirs) > 0 {
 			text += fmt.Sprintf(", or a program orrery-executor-%s in %s", name, strings.Join(dirs, " or "))
 		}
-		return task.Plan{}, orrery.Invalidf("executor %q: %s", name, text)
+		return task.Plan{}, check.Invalidf("executor %q: %s", name, text)
 	}
 	return s.planPluginCall(plugin.Executor, path, plugin.Call{
 		Job:    run.GetJob(),
@@ -180,7 +182,7 @@ func (s *Supervisor) runPluginProcessor(p *process, proc processor.Config, trunc
 	}
 	p.result.Excerpt = nil // it may have text that the plugin has removed
 	whole := given.Bytes()
-	if !bytes.Equal(returned.Bytes(), whole[max(0, len(whole)-orrery.MaxChainOutput):]) {
+	if !bytes.Equal(returned.Bytes(), whole[max(0, len(whole)-execution.MaxChainOutput):]) {
 		p.setOutput(returned, truncated)
 	}
 }
@@ -192,7 +194,7 @@ const processorLinger = 10 * time.Second
 func answerOf(out *task.Output) (answer *spool.Tail, ok bool) {
 	out.Flush()
 	text, ok := bytes.CutSuffix(out.Bytes(), []byte{plugin.Answered})
-	answer = spool.NewTail(orrery.MaxChainOutput)
+	answer = spool.NewTail(execution.MaxChainOutput)
 	answer.Write(text)
 	return answer, ok
 }

@@ -3,22 +3,23 @@ package supervisor
 import (
 	"bytes"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/pod"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
 	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // ResultOf returns the result of a pod that no supervisor holds, without its times. resultsKey seals its secret results. If the
 // pod never ran, isRefusal is set, and the attempt can be placed again.
-func ResultOf(r pod.Remains, resultsKey []byte) (_ orrery.Result, isRefusal bool, err error) {
+func ResultOf(r pod.Remains, resultsKey []byte) (_ execution.Result, isRefusal bool, err error) {
 	if r.Exit.Unstarted && execution.IsLoss(r.Exit.Reason) {
 		cause := unstartedCause(r.Exit.Message) + "\n"
-		return orrery.Result{Reason: orrery.ReasonStartFailed, ExitCode: task.ExitNotStarted, Output: []byte(cause)}, true, nil
+		return execution.Result{Reason: execution.ReasonStartFailed, ExitCode: task.ExitNotStarted, Output: []byte(cause)}, true, nil
 	}
 	reason, e := ownEnd(r.Exit, r.Output.Masks)
 	p := &process{
@@ -27,7 +28,7 @@ func ResultOf(r pod.Remains, resultsKey []byte) (_ orrery.Result, isRefusal bool
 		out:       r.Output,
 		results:   e.Results,
 		outputCut: e.OutputCut,
-		result:    orrery.Result{Reason: reason, ExitCode: e.Code, Succeeded: reason == orrery.ReasonNone},
+		result:    execution.Result{Reason: reason, ExitCode: e.Code, Succeeded: reason == execution.ReasonNone},
 	}
 	p.failure = p.failureLine(reason, e)
 	err = p.setResults()
@@ -44,22 +45,22 @@ func (p *process) setResults() error {
 	if len(key) > 0 {
 		secret = handOver.GetSecret()
 	}
-	shown, hidden := orrery.HideResults(p.results, secret, p.out.Masks.ApplyWith)
+	shown, hidden := job.HideResults(p.results, secret, p.out.Masks.ApplyWith)
 	p.result.Results = shown
 	if handOver == nil {
 		return nil
 	}
 	sealed, err := vault.SealResults(key, hidden)
-	p.result.Handed = &orrery.Handed{Sealed: sealed}
+	p.result.Handed = &execution.Handed{Sealed: sealed}
 	return err
 }
 
 // setOutput sets the record's output from the end of what p wrote. The output is no longer than
 // what later stages keep, so they never cut off the reason of a failure.
 func (p *process) setOutput(t *spool.Tail, truncated bool) {
-	n := orrery.MaxChainOutput
+	n := execution.MaxChainOutput
 	if p.failure != "" {
-		n = orrery.MaxOutputTail
+		n = execution.MaxOutputTail
 	}
 	p.result.Output, p.result.Truncated = t.Show(p.failure, n)
 	p.result.Truncated = p.result.Truncated || truncated || p.outputCut
@@ -73,9 +74,9 @@ func (p *process) setOutput(t *spool.Tail, truncated bool) {
 	if p.out.HasSides() {
 		t = stream
 	}
-	output, _ := t.Show(p.failure, orrery.MaxChainOutput)
-	stdout, cut := stream.Show("", orrery.MaxChainOutput)
-	p.result.Handed = &orrery.Handed{
+	output, _ := t.Show(p.failure, execution.MaxChainOutput)
+	stdout, cut := stream.Show("", execution.MaxChainOutput)
+	p.result.Handed = &execution.Handed{
 		Output:   unlessSame(output, p.result.Output),
 		Stdout:   unlessSame(stdout, output),
 		NoStdout: len(stdout) == 0 && len(output) > 0,
@@ -90,7 +91,7 @@ func (p *process) excerpt() []byte {
 	if p.failure == "" {
 		return nil
 	}
-	if p.run.GetExecutor() != orrery.ExecutorHTTP {
+	if p.run.GetExecutor() != option.ExecutorHTTP {
 		return p.out.Excerpt()
 	}
 	head := p.out.Head()

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	wire "github.com/orrery-scheduler/orrery/proto"
 )
 
@@ -67,8 +67,8 @@ func (s *Supervisor) cleanUp(p *process, f func() error) {
 // isReadableByOthers reports whether a pod has ended by itself. It then stays until the cluster has its result: while the agent is
 // away, another member can report it, and a retry can see that the work is done. Any other pod goes at once, because a drain may be
 // waiting for it.
-func isReadableByOthers(r orrery.Result) bool {
-	return r.Reason == orrery.ReasonNone || r.Reason == orrery.ReasonExit || r.Reason == orrery.ReasonResults
+func isReadableByOthers(r execution.Result) bool {
+	return r.Reason == execution.ReasonNone || r.Reason == execution.ReasonExit || r.Reason == execution.ReasonResults
 }
 
 func (s *Supervisor) releaseForgotten(p *process) {
@@ -85,14 +85,14 @@ func (s *Supervisor) resume(planner task.Planner, rebooted bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, d := range s.journal.detached {
-		p := s.processes[orrery.Fence(d.GetFence())]
+		p := s.processes[execution.Fence(d.GetFence())]
 		plan, err := planner(p.run, d.GetSettings())
 		if err != nil {
 			s.log.Error("cannot take over an attempt", "job", p.run.GetJob(), "attempt", p.id, "error", err)
 			p.result.Finished = cmp.Or(p.result.Finished, time.Now().Round(0))
 			continue
 		}
-		if p.result.Reason == orrery.ReasonRefused && p.result.Started.IsZero() && plan.Remote == nil {
+		if p.result.Reason == execution.ReasonRefused && p.result.Started.IsZero() && plan.Remote == nil {
 			continue // it has no container, and the attempt that replaces it uses the same name
 		}
 		if !p.result.Finished.IsZero() && plan.Remote != nil && isReadableByOthers(p.result) {
@@ -108,12 +108,12 @@ func (s *Supervisor) resume(planner task.Planner, rebooted bool) {
 		p.leased = d.GetLeased()
 		p.timeout = time.Duration(d.GetTimeoutNs())
 		p.grace = time.Duration(d.GetGraceNs())
-		p.result = orrery.Result{Started: wire.Time(d.GetStartedNs())}
-		p.reason = orrery.Reason(d.GetReason())
+		p.result = execution.Result{Started: wire.Time(d.GetStartedNs())}
+		p.reason = execution.Reason(d.GetReason())
 		p.stopped = wire.Time(d.GetStoppedNs())
 		switch {
 		case rebooted && plan.Remote == nil:
-			p.reason = orrery.ReasonRestarted
+			p.reason = execution.ReasonRestarted
 			p.stopped = p.result.Started
 		case !rebooted && p.leased:
 			s.leaseEnd = time.Duration(d.GetLeaseBootNs())

@@ -20,7 +20,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/call"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/docker"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
@@ -30,6 +29,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -134,7 +135,7 @@ func takeOver(
 		System:      o.System,
 		Sockets:     sockets,
 		Log:         log,
-		RecordGroup: func(fence orrery.Fence, pgid int) { s.recordGroup(fence, pgid) },
+		RecordGroup: func(fence execution.Fence, pgid int) { s.recordGroup(fence, pgid) },
 	})
 	if err != nil {
 		return nil, nil, err
@@ -158,10 +159,10 @@ func takeOver(
 		return nil, nil, err
 	}
 	executors := call.Executors()
-	executors[orrery.ExecutorShell] = sh.Plan
-	executors[orrery.ExecutorDocker] = containers.Plan
+	executors[option.ExecutorShell] = sh.Plan
+	executors[option.ExecutorDocker] = containers.Plan
 	pods := new(pod.Executor)
-	executors[orrery.ExecutorKubernetes] = pods.Plan
+	executors[option.ExecutorKubernetes] = pods.Plan
 	s = newSupervisor(o.Release, log, executors, j, output, cmp.Or(o.Idle, defaultIdle))
 	s.survivors = survivors
 	s.planPluginCall = sh.PlanPlugin
@@ -173,7 +174,7 @@ func takeOver(
 	// The rest changes if the supervisor's own container restarts.
 	kernel, _, _ := strings.Cut(j.current.GetMachine(), "/")
 	resume := func(run *orrerypb.RunAttempt, settings *supervisorpb.Settings) (task.Plan, error) {
-		if run.GetExecutor() == orrery.ExecutorKubernetes {
+		if run.GetExecutor() == option.ExecutorKubernetes {
 			return pods.Resume(run, settings)
 		}
 		return containers.Resume(run, settings)
@@ -184,7 +185,7 @@ func takeOver(
 
 // recordGroup has the process group of an attempt recorded. It does not wait for the disk, since the process already
 // runs, and its timeout and lease must be enforced.
-func (s *Supervisor) recordGroup(fence orrery.Fence, pgid int) {
+func (s *Supervisor) recordGroup(fence execution.Fence, pgid int) {
 	s.writes.Add(func() {
 		if err := s.journal.recordGroup(fence, pgid); err != nil {
 			s.log.Warn("a process group was not recorded", "error", err)

@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // markIncomplete signals to agents that the journal in the open directory dir may lack records, because the supervisor
@@ -38,7 +38,7 @@ func isComplete(dir string) bool {
 
 // peekJournal reads the journal of a running supervisor. After an error, the result is empty and not intact.
 func peekJournal(dir string) *journal {
-	j := &journal{path: filepath.Join(dir, journalFile), records: map[orrery.Fence]fenceRecords{}}
+	j := &journal{path: filepath.Join(dir, journalFile), records: map[execution.Fence]fenceRecords{}}
 	_ = j.read()
 	return j
 }
@@ -49,12 +49,12 @@ func peekJournal(dir string) *journal {
 //
 // If the journal cannot guarantee that, as with a full disk or a supervisor of an older release, Recorded returns nil
 // and 0.
-func Recorded(dir string) (attempts map[orrery.Fence]*supervisorpb.Held, pid int) {
+func Recorded(dir string) (attempts map[execution.Fence]*supervisorpb.Held, pid int) {
 	j := peekJournal(dir)
 	if !j.intact || j.previous.GetProtocol() < ProtocolPermits || !isComplete(dir) {
 		return nil, 0
 	}
-	attempts = map[orrery.Fence]*supervisorpb.Held{}
+	attempts = map[execution.Fence]*supervisorpb.Held{}
 	for fence, r := range j.records {
 		held := r.ended.GetEnded()
 		switch {
@@ -73,12 +73,12 @@ func Recorded(dir string) (attempts map[orrery.Fence]*supervisorpb.Held, pid int
 //
 // killed lists the attempts that it has killed. exited lists those whose command had already exited, so that only the
 // supervisor can still learn the result. An attempt without a process, such as a call, is in neither list.
-func KillJobs(dir string, pid int, fences []orrery.Fence) (killed, exited []orrery.Fence) {
+func KillJobs(dir string, pid int, fences []execution.Fence) (killed, exited []execution.Fence) {
 	j := peekJournal(dir)
 	if int(j.previous.GetSession()) != pid {
 		return nil, nil
 	}
-	byLeader := map[int]orrery.Fence{}
+	byLeader := map[int]execution.Fence{}
 	for _, fence := range fences {
 		r := j.records[fence]
 		if r.group != nil && !r.isProcessor {
@@ -115,7 +115,7 @@ func (j *journal) victims(pid int, groups []*supervisorpb.Group) platform.Victim
 	v := platform.Victims{Supervisor: pid}
 	for _, g := range groups {
 		v.Groups = append(v.Groups, int(g.GetPgid()))
-		if fence := orrery.Fence(g.GetFence()); !j.records[fence].isProcessor {
+		if fence := execution.Fence(g.GetFence()); !j.records[fence].isProcessor {
 			v.Marks = append(v.Marks, platform.NewMark(j.previous.GetSockets(), fence))
 		}
 	}

@@ -13,12 +13,13 @@ import (
 	"time"
 	"weak"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -98,7 +99,7 @@ func (b *bubble) run(fence uint64, executor string, timeout, grace time.Duration
 }
 
 // reason is why an attempt has ended; "runs" while it does.
-func (b *bubble) reason(fence orrery.Fence) orrery.Reason {
+func (b *bubble) reason(fence execution.Fence) execution.Reason {
 	time.Sleep(syncInterval) // an end may wait for the journal
 	synctest.Wait()
 	b.mu.Lock()
@@ -136,7 +137,7 @@ func TestLeaseExpiresWhileMachineSleeps(t *testing.T) {
 					t.Fatalf("ended a second before TERM was due: %q, %q", one, two)
 				}
 				time.Sleep(time.Second + leaseCheckInterval)
-				if one, two := b.reason(1), b.reason(2); one != orrery.ReasonCutOff || two != "runs" {
+				if one, two := b.reason(1), b.reason(2); one != execution.ReasonCutOff || two != "runs" {
 					t.Fatalf("after TERM: %q, %q; want cut_off of the one that heeds it", one, two)
 				}
 				if sleeps {
@@ -145,7 +146,7 @@ func TestLeaseExpiresWhileMachineSleeps(t *testing.T) {
 				} else {
 					time.Sleep(grace)
 				}
-				if two := b.reason(2); two != orrery.ReasonCutOff {
+				if two := b.reason(2); two != execution.ReasonCutOff {
 					t.Errorf("after the end of the lease: %q", two)
 				}
 			})
@@ -163,7 +164,7 @@ func TestRunTimeIgnoresTheWallClock(t *testing.T) {
 			b.run(1, "heeds", time.Minute, time.Second)
 			b.order(func() { b.now = func() time.Time { return time.Now().Add(jump) } })
 			time.Sleep(time.Minute)
-			if reason := b.reason(1); reason != orrery.ReasonTimeout {
+			if reason := b.reason(1); reason != execution.ReasonTimeout {
 				t.Fatalf("after its timeout: %q", reason)
 			}
 			if r := b.processes[1].result; r.Finished.Sub(r.Started) != time.Minute {
@@ -194,9 +195,9 @@ func TestStopAfterExitKeepsResult(t *testing.T) {
 			}}, nil
 		}
 		b.run(1, "quick", 0, time.Second)
-		b.order(func() { b.stop(b.processes[1], orrery.ReasonUser) })
+		b.order(func() { b.stop(b.processes[1], execution.ReasonUser) })
 		close(begins)
-		if why := b.reason(1); why != orrery.ReasonNone {
+		if why := b.reason(1); why != execution.ReasonNone {
 			t.Errorf("it ended because of %q", why)
 		}
 	})
@@ -212,12 +213,12 @@ func TestForgottenAttemptsAreFreed(t *testing.T) {
 		var all []weak.Pointer[process]
 		for fence := range uint64(attempts) {
 			b.run(fence+1, "heeds", 100*time.Hour, 50*time.Hour)
-			all = append(all, weak.Make(b.processes[orrery.Fence(fence+1)]))
-			b.order(func() { b.stop(b.processes[orrery.Fence(fence+1)], orrery.ReasonUser) })
-			if why := b.reason(orrery.Fence(fence + 1)); why != orrery.ReasonUser {
+			all = append(all, weak.Make(b.processes[execution.Fence(fence+1)]))
+			b.order(func() { b.stop(b.processes[execution.Fence(fence+1)], execution.ReasonUser) })
+			if why := b.reason(execution.Fence(fence + 1)); why != execution.ReasonUser {
 				t.Fatal(why)
 			}
-			b.order(func() { b.forget(orrery.Fence(fence + 1)) })
+			b.order(func() { b.forget(execution.Fence(fence + 1)) })
 		}
 		time.Sleep(40 * time.Hour) // timers that were stopped are dropped when no other comes before them
 		time.Sleep(time.Minute)
@@ -236,7 +237,7 @@ func TestForgottenAttemptsAreFreed(t *testing.T) {
 
 // The first line of a failed attempt's record gives the reason.
 func TestFailureLine(t *testing.T) {
-	started := orrery.Result{Started: time.Unix(1, 0)}
+	started := execution.Result{Started: time.Unix(1, 0)}
 	attempt := func(executor string) *process {
 		return &process{
 			run:     &orrerypb.RunAttempt{Executor: executor},
@@ -245,41 +246,41 @@ func TestFailureLine(t *testing.T) {
 			out:     &task.Output{Masks: task.Masks{[]byte("hunter2")}},
 		}
 	}
-	shell := attempt(orrery.ExecutorShell)
-	call := attempt(orrery.ExecutorHTTP)
-	waits := attempt(orrery.ExecutorShell)
-	waits.result = orrery.Result{}
+	shell := attempt(option.ExecutorShell)
+	call := attempt(option.ExecutorHTTP)
+	waits := attempt(option.ExecutorShell)
+	waits.result = execution.Result{}
 	for want, c := range map[string]struct {
 		p      *process
-		reason orrery.Reason
+		reason execution.Reason
 		e      task.Exit
 	}{
-		"":              {shell, orrery.ReasonNone, task.Exit{Code: 1}},
-		"exit status 7": {shell, orrery.ReasonExit, task.Exit{Code: 7}},
+		"":              {shell, execution.ReasonNone, task.Exit{Code: 1}},
+		"exit status 7": {shell, execution.ReasonExit, task.Exit{Code: 7}},
 		"exit status 127 (a command was not found)": {
-			shell, orrery.ReasonExit, task.Exit{Code: 127, Message: "exit status 127 (a command was not found)"},
+			shell, execution.ReasonExit, task.Exit{Code: 127, Message: "exit status 127 (a command was not found)"},
 		},
 		"no program [redacted] here": {
-			shell, orrery.ReasonStartFailed, task.Exit{Message: " no program hunter2\nhere "},
+			shell, execution.ReasonStartFailed, task.Exit{Message: " no program hunter2\nhere "},
 		},
-		"killed after its timeout of 1h30m": {shell, orrery.ReasonTimeout, task.Exit{}},
+		"killed after its timeout of 1h30m": {shell, execution.ReasonTimeout, task.Exit{}},
 		"aborted after its timeout of 1h30m: could not connect": {
-			call, orrery.ReasonTimeout, task.Exit{Step: "connect"},
+			call, execution.ReasonTimeout, task.Exit{Step: "connect"},
 		},
-		"killed: it was cancelled":      {shell, orrery.ReasonUser, task.Exit{}},
-		"not started: it was cancelled": {waits, orrery.ReasonUser, task.Exit{}},
-		"asked to stop: a newer execution replaced it; it is still running as another user, whose processes this member cannot kill": {shell, orrery.ReasonReplaced, task.Exit{Survived: true}},
+		"killed: it was cancelled":      {shell, execution.ReasonUser, task.Exit{}},
+		"not started: it was cancelled": {waits, execution.ReasonUser, task.Exit{}},
+		"asked to stop: a newer execution replaced it; it is still running as another user, whose processes this member cannot kill": {shell, execution.ReasonReplaced, task.Exit{Survived: true}},
 	} {
 		if got := c.p.failureLine(c.reason, c.e); got != want {
 			t.Errorf("%s: %q\nwant %q", c.reason, got, want)
 		}
 	}
-	got := shell.failureLine(orrery.ReasonExit, task.Exit{Message: strings.Repeat("ä", task.MaxLine)})
+	got := shell.failureLine(execution.ReasonExit, task.Exit{Message: strings.Repeat("ä", task.MaxLine)})
 	if len(got) > task.MaxLine || !strings.HasSuffix(got, "ä…") {
 		t.Errorf("a long reason has %d bytes and ends in %q", len(got), got[len(got)-5:])
 	}
 	var seen []string
-	for _, reason := range orrery.Reasons {
+	for _, reason := range execution.Reasons {
 		text := describeReason(reason)
 		if text == "" || slices.Contains(seen, text) {
 			t.Errorf("%s is described as %q, like another reason", reason, text)
@@ -290,9 +291,9 @@ func TestFailureLine(t *testing.T) {
 
 // The next supervisor continues a detached attempt with the rest of its timeout, unless the machine has rebooted.
 func TestDetachedAttemptIsResumed(t *testing.T) {
-	for rebooted, want := range map[bool][2]orrery.Reason{
-		false: {"runs", orrery.ReasonTimeout},
-		true:  {orrery.ReasonRestarted, orrery.ReasonRestarted},
+	for rebooted, want := range map[bool][2]execution.Reason{
+		false: {"runs", execution.ReasonTimeout},
+		true:  {execution.ReasonRestarted, execution.ReasonRestarted},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var cleanUps atomic.Int32
@@ -321,7 +322,7 @@ func TestDetachedAttemptIsResumed(t *testing.T) {
 			next()
 			first := b.reason(1)
 			time.Sleep(20 * time.Second)
-			if got := [2]orrery.Reason{first, b.reason(1)}; got != want || cleanUps.Load() != 1 {
+			if got := [2]execution.Reason{first, b.reason(1)}; got != want || cleanUps.Load() != 1 {
 				t.Errorf("rebooted %v: %q, want %q; %d clean-ups", rebooted, got, want, cleanUps.Load())
 			}
 			next() // the result stays, and the clean-up is repeated until it is forgotten
@@ -369,7 +370,7 @@ func TestRemoteOutlivesReboot(t *testing.T) {
 		}
 		b.order(func() { b.setLease(b.boot() + time.Minute) })
 		time.Sleep(2 * time.Minute)
-		if got := b.reason(1); got != orrery.ReasonCutOff {
+		if got := b.reason(1); got != execution.ReasonCutOff {
 			t.Errorf("after the next lease: %q", got)
 		}
 		b.over()
@@ -381,16 +382,16 @@ func TestExpiredPermit(t *testing.T) {
 	const later = int64(time.Hour)
 	for name, test := range map[string]struct {
 		then *supervisorpb.Permit // nil: the agent crashes
-		want orrery.Reason
+		want execution.Reason
 	}{
 		"renewed":   {&supervisorpb.Permit{UntilBootNs: later}, "runs"},
-		"withdrawn": {&supervisorpb.Permit{UntilBootNs: later, Withdrawn: []uint64{1}}, orrery.ReasonRefused},
-		"no agent":  {nil, orrery.ReasonRefused},
+		"withdrawn": {&supervisorpb.Permit{UntilBootNs: later, Withdrawn: []uint64{1}}, execution.ReasonRefused},
+		"no agent":  {nil, execution.ReasonRefused},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newBubble(t)
 			defer b.Stop()
-			agent := &session{queued: map[orrery.Fence]bool{}, permit: time.Second}
+			agent := &session{queued: map[execution.Fence]bool{}, permit: time.Second}
 			b.order(func() { b.agent = agent; b.setLease(time.Hour) })
 			b.writes.Add(func() { time.Sleep(2 * time.Second) })
 			b.run(1, "heeds", 0, time.Second)
@@ -415,7 +416,7 @@ func TestTheAdviceForAMissingSecretNamesTheScope(t *testing.T) {
 			ExecutorConfig: map[string]string{"command": "true", "env": `PW={{secret "db"}}`},
 			Confinement:    &orrerypb.Confinement{Scope: scope},
 		}
-		if _, err := filled(run, orrery.ExecutorShell, nil); err == nil || !strings.HasSuffix(err.Error(), want) {
+		if _, err := filled(run, option.ExecutorShell, nil); err == nil || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("in scope %q: %v", scope, err)
 		}
 	}

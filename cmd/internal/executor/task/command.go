@@ -8,7 +8,8 @@ import (
 
 	"github.com/kballard/go-shellquote"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -24,21 +25,21 @@ type Command struct {
 
 // ReadCommand converts the options command and shell to a call of that shell or of a script's interpreter, or to split
 // words.
-func ReadCommand(run *orrerypb.RunAttempt, o *orrery.OptionValues) (c Command, err error) {
+func ReadCommand(run *orrerypb.RunAttempt, o *option.Values) (c Command, err error) {
 	text, shell := option.CommandText(o.Text("command")), o.Shell("shell")
 	if strings.TrimSpace(text) == "" {
-		return c, orrery.Invalidf("command: missing")
+		return c, check.Invalidf("command: missing")
 	}
 	if shell == option.ShellScript {
 		c = Command{Args: option.Interpreter(text), Script: text}
 		if c.Args == nil {
-			return c, orrery.Invalidf("script: its first line names no interpreter")
+			return c, check.Invalidf("script: its first line names no interpreter")
 		}
 		return c, nil
 	}
 	if !o.Has("shell") {
-		if operator, ok := orrery.NeedsShellWith(text, slices.Collect(maps.Keys(run.GetParams().GetPlain()))); ok {
-			shell = orrery.DefaultShell
+		if operator, ok := option.NeedsShellWith(text, slices.Collect(maps.Keys(run.GetParams().GetPlain()))); ok {
+			shell = option.DefaultShell
 			c.Operator = operator
 		}
 	}
@@ -49,10 +50,10 @@ func ReadCommand(run *orrerypb.RunAttempt, o *orrery.OptionValues) (c Command, e
 	}
 	c.Args, err = shellquote.Split(text)
 	if err != nil {
-		return c, orrery.Invalidf("command: %v: check its quotes and escapes", err)
+		return c, check.Invalidf("command: %v: check its quotes and escapes", err)
 	}
 	if len(c.Args) == 0 || c.Args[0] == "" {
-		return c, orrery.Invalidf("command: missing")
+		return c, check.Invalidf("command: missing")
 	}
 	return c, nil
 }
@@ -88,10 +89,10 @@ func (v *Variables) Set(name, value string) {
 
 // ResultsLimit returns how many bytes of results an attempt may write. A test run does not know the jobs after it.
 func ResultsLimit(run *orrerypb.RunAttempt) int {
-	if run.GetHandOver().GetList() || IsTest(orrery.Fence(run.GetAttempt().GetFence())) {
+	if run.GetHandOver().GetList() || IsTest(execution.Fence(run.GetAttempt().GetFence())) {
 		return job.MaxResultsWithList
 	}
-	return orrery.MaxValueBytes
+	return job.MaxValueBytes
 }
 
 // ReadResults parses the file $ORRERY_RESULTS, unless err says why it could not be opened. Nothing is masked yet.
@@ -101,7 +102,7 @@ func ReadResults(file io.Reader, limit int, err error) (map[string]string, error
 		content, err = io.ReadAll(io.LimitReader(file, int64(limit)+1))
 	}
 	if err != nil {
-		return nil, orrery.Invalidf("results: read $%s: %v", orrery.ResultsVariable, err)
+		return nil, check.Invalidf("results: read $%s: %v", job.ResultsVariable, err)
 	}
 	return job.ParseResultsUpTo(content, limit)
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // The end of the mixed output often lacks the error: a program buffers stdout in a pipe, and flushes it when it exits,
@@ -15,7 +15,7 @@ import (
 const (
 	// Stdout keeps a share, since many programs print their error there, and only warnings on stderr.
 	excerptStdoutLines = 3
-	excerptStdoutBytes = orrery.MaxOutputTail / 4
+	excerptStdoutBytes = execution.MaxOutputTail / 4
 	excerptStderrLines = 12 // a traceback of four or five calls
 
 	// staleAfter is how long stdout must continue after the last write to stderr for that write to count as a mere
@@ -23,7 +23,7 @@ const (
 	staleAfter = 5 * time.Second
 
 	// maxHead is how much of the beginning of stdout is kept: enough for a line, even after indentation is removed.
-	maxHead = orrery.MaxOutputTail / 2
+	maxHead = execution.MaxOutputTail / 2
 )
 
 // streamEnds has what the excerpts of an [Output] need besides the end of stdout. It only gets masked text that the
@@ -43,7 +43,7 @@ func (e *streamEnds) add(stream spool.Stream, p []byte, at time.Time) {
 		e.stale = at.Sub(e.stderrAt) >= staleAfter
 	default:
 		if e.stderr == nil {
-			e.stderr = spool.NewTail(orrery.MaxChainOutput)
+			e.stderr = spool.NewTail(execution.MaxChainOutput)
 		}
 		_, _ = e.stderr.Write(p)
 		e.stderrAt = at
@@ -51,7 +51,7 @@ func (e *streamEnds) add(stream spool.Stream, p []byte, at time.Time) {
 	}
 }
 
-// Excerpt returns the last lines of stdout followed by those of stderr, in at most [orrery.MaxOutputTail] bytes, with
+// Excerpt returns the last lines of stdout followed by those of stderr, in at most [execution.MaxOutputTail] bytes, with
 // secrets masked. It returns nil if the end of the mixed output explains a failure as well: one of the streams is
 // empty, as stderr is for a pod, or stdout has continued long after stderr. If several containers have written the output, the
 // excerpt has only the lines of the one that has failed.
@@ -59,7 +59,7 @@ func (o *Output) Excerpt() []byte {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.sides.used {
-		return slices.Clone(lastLines(cmp.Or(o.sides.blamed, o.Stdout).Bytes(), excerptStderrLines, orrery.MaxOutputTail))
+		return slices.Clone(lastLines(cmp.Or(o.sides.blamed, o.Stdout).Bytes(), excerptStderrLines, execution.MaxOutputTail))
 	}
 	if o.ends.stderr == nil || o.ends.stale {
 		return nil
@@ -68,14 +68,14 @@ func (o *Output) Excerpt() []byte {
 	if len(stdout) == 0 {
 		return nil
 	}
-	stderr := lastLines(o.ends.stderr.Bytes(), excerptStderrLines, orrery.MaxOutputTail-len(stdout)-len("\n"))
+	stderr := lastLines(o.ends.stderr.Bytes(), excerptStderrLines, execution.MaxOutputTail-len(stdout)-len("\n"))
 	if len(stderr) == 0 {
 		return nil
 	}
 	return slices.Concat(stdout, []byte("\n"), stderr)
 }
 
-// Head returns the beginning of stdout, in less than [orrery.MaxOutputTail] bytes, with secrets masked. For an HTTP
+// Head returns the beginning of stdout, in less than [execution.MaxOutputTail] bytes, with secrets masked. For an HTTP
 // call, that is the beginning of the response's body.
 func (o *Output) Head() []byte {
 	o.mu.Lock()

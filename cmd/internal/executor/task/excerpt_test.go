@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 func TestExcerpt(t *testing.T) {
@@ -34,7 +34,7 @@ func TestExcerpt(t *testing.T) {
 		"a replay":               {[]step{out("a\n"), errs("b\n"), (*Output).Rewind, errs("b\nc\n")}, "a\nb\nc"},
 		"many lines":             {[]step{out("a\n"), errs(rows)}, "a" + strings.Repeat("\nrow", excerptStderrLines)},
 		"a long last line": {
-			[]step{out("a\n"), errs("Error: " + long)}, ("a\nError: " + long)[:orrery.MaxOutputTail],
+			[]step{out("a\n"), errs("Error: " + long)}, ("a\nError: " + long)[:execution.MaxOutputTail],
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {

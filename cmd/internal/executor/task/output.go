@@ -13,8 +13,8 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -70,7 +70,7 @@ func (at position) after(p []byte) position {
 }
 
 // NewOutput returns the output of an attempt, in which secrets are masked.
-func NewOutput(dir *spool.Dir, id orrery.AttemptID, run *orrerypb.RunAttempt, secrets map[string]string) *Output {
+func NewOutput(dir *spool.Dir, id execution.AttemptID, run *orrerypb.RunAttempt, secrets map[string]string) *Output {
 	o := TailOnly(secrets)
 	o.spooler.file = dir.Writer(id).InScope(run.GetConfinement().GetScope()).OfExecution(run.GetCreatedNs())
 	o.hasProcessors = len(run.GetProcessors()) > 0
@@ -79,7 +79,7 @@ func NewOutput(dir *spool.Dir, id orrery.AttemptID, run *orrerypb.RunAttempt, se
 
 // ResumeOutput continues the output that an earlier supervisor has stored. It masks nothing before
 // SetSecrets.
-func ResumeOutput(dir *spool.Dir, id orrery.AttemptID) *Output {
+func ResumeOutput(dir *spool.Dir, id execution.AttemptID) *Output {
 	o := TailOnly(nil)
 	o.spooler.file = dir.Resume(id, func(r spool.Record) {
 		o.store(r.Stream, r.Data)
@@ -96,7 +96,7 @@ func ResumeOutput(dir *spool.Dir, id orrery.AttemptID) *Output {
 
 // TailOnly returns an output that only keeps the end, in memory.
 func TailOnly(secrets map[string]string) *Output {
-	o := &Output{Tail: spool.NewTail(orrery.MaxChainOutput), Stdout: spool.NewTail(orrery.MaxChainOutput)}
+	o := &Output{Tail: spool.NewTail(execution.MaxChainOutput), Stdout: spool.NewTail(execution.MaxChainOutput)}
 	o.SetSecrets(secrets)
 	return o
 }
@@ -193,7 +193,7 @@ func (o *Output) WriteAll(p []byte) {
 func (o *Output) recordAll(p []byte) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.hasProcessors || o.spooler.used || len(p) > orrery.MaxOutputTail || len(o.Tail.Bytes()) > 0 {
+	if o.hasProcessors || o.spooler.used || len(p) > execution.MaxOutputTail || len(o.Tail.Bytes()) > 0 {
 		return false
 	}
 	if len(o.Masks) > 0 {
@@ -227,7 +227,7 @@ func (o *Output) Summarize(format string, args ...any) {
 }
 
 // MaxLine bounds the line that explains a failure, leaving half of a record for the output.
-const MaxLine = orrery.MaxOutputTail / 2
+const MaxLine = execution.MaxOutputTail / 2
 
 // OneLine returns text as a single line of valid UTF-8, of at most MaxLine bytes.
 func OneLine(text string) string {

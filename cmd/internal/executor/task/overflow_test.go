@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 func TestACutShowsNoPartOfASecret(t *testing.T) {
@@ -14,7 +14,7 @@ func TestACutShowsNoPartOfASecret(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir.Limit(spool.Limits{Attempt: 1000})
-	id := orrery.AttemptID{Execution: 1, N: 1}
+	id := execution.AttemptID{Execution: 1, N: 1}
 	out := NewOutput(dir, id, nil, map[string]string{"password": "ABCDEF"})
 	for range 1000 {
 		out.Write(spool.Stdout, []byte(" ABC"))

@@ -4,7 +4,7 @@ import (
 	"path"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -15,7 +15,7 @@ type Program struct {
 }
 
 // ReadProgram reads the options entrypoint, args, command and shell. value returns a variable for an argument.
-func ReadProgram(run *orrerypb.RunAttempt, o *orrery.OptionValues, value func(name string) string) (Program, error) {
+func ReadProgram(run *orrerypb.RunAttempt, o *option.Values, value func(name string) string) (Program, error) {
 	p := Program{Entrypoint: o.Arguments("entrypoint", value), Args: o.Arguments("args", value)}
 	if !o.Has("command") {
 		return p, nil

@@ -5,7 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -14,21 +15,21 @@ import (
 
 // ResultsNotStored returns the [Exit.BadResults] of an attempt whose results a full disk may have cut.
 func ResultsNotStored() error {
-	return orrery.Invalidf("results: $%s may be incomplete, because its disk was full or failed; free some space, and retry",
-		orrery.ResultsVariable)
+	return check.Invalidf("results: $%s may be incomplete, because its disk was full or failed; free some space, and retry",
+		job.ResultsVariable)
 }
 
 // ResultsRemoved returns the [Exit.BadResults] of an attempt during which the temporary directory was emptied, as by
 // `rm -rf /tmp/*`.
 func ResultsRemoved() error {
-	return orrery.Invalidf("results: $%s may be incomplete, because files in the temporary directory were deleted while the job ran",
-		orrery.ResultsVariable)
+	return check.Invalidf("results: $%s may be incomplete, because files in the temporary directory were deleted while the job ran",
+		job.ResultsVariable)
 }
 
 // NamesResults reports whether the options of an attempt mention $ORRERY_RESULTS.
 func NamesResults(run *orrerypb.RunAttempt) bool {
 	for _, value := range run.GetExecutorConfig() {
-		if strings.Contains(value, orrery.ResultsVariable) {
+		if strings.Contains(value, job.ResultsVariable) {
 			return true
 		}
 	}

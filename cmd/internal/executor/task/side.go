@@ -5,8 +5,8 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 const (
@@ -54,7 +54,7 @@ func (o *Output) Side(name string, isReplayed bool) *Side {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.sides.used = true
-	s := &Side{out: o, prefix: []byte("[" + name + "] "), masker: masker{Masks: o.Masks}, tail: spool.NewTail(orrery.MaxOutputTail)}
+	s := &Side{out: o, prefix: []byte("[" + name + "] "), masker: masker{Masks: o.Masks}, tail: spool.NewTail(execution.MaxOutputTail)}
 	if isReplayed {
 		s.known = o.sides.stored[string(s.prefix)]
 	}

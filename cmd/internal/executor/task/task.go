@@ -14,11 +14,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -74,7 +77,7 @@ type Exit struct {
 	RetryAfter time.Duration
 
 	// Reason is set if the task failed without an exit: it could not start, or is lost.
-	Reason orrery.Reason
+	Reason execution.Reason
 	// Refusal is the [MachineCause] of a failure. Set it only if the task has certainly had no effect, and never will:
 	// the attempt is then placed again.
 	Refusal string
@@ -89,8 +92,8 @@ type Exit struct {
 	// ByItself is set if no Term or Kill has reached the task, so that its own result counts.
 	ByItself bool
 
-	Step string      // what it was doing when it ended; "": unknown
-	Cost orrery.Cost // zero: not measured
+	Step string         // what it was doing when it ended; "": unknown
+	Cost execution.Cost // zero: not measured
 
 	Results    map[string]string // for the jobs after it; not masked
 	BadResults error             // why they cannot be read, which fails a task that has succeeded
@@ -110,7 +113,7 @@ const ExitNotStarted = 127
 const FirstTest = 1 << 62
 
 // IsTest reports whether a fence belongs to a test run.
-func IsTest(fence orrery.Fence) bool { return fence >= FirstTest }
+func IsTest(fence execution.Fence) bool { return fence >= FirstTest }
 
 // Identity describes an attempt to the program or server that it calls. It is the same for every
 // delivery.
@@ -130,8 +133,8 @@ func IdentityOf(run *orrerypb.RunAttempt) Identity {
 		execution: strconv.FormatUint(uint64(id.Execution), 10),
 		attempt:   id.String(),
 		fence:     strconv.FormatUint(uint64(fence), 10),
-		cause:     orrery.CauseKind(run.GetCause()).String(),
-		date:      orrery.Date(run.GetDate()).String(),
+		cause:     execution.CauseKind(run.GetCause()).String(),
+		date:      schedule.Date(run.GetDate()).String(),
 		trace:     run.GetTraceparent(),
 	}
 	if IsTest(fence) { // a resource that keeps the highest fence must not lock out later runs
@@ -144,11 +147,11 @@ func IdentityOf(run *orrerypb.RunAttempt) Identity {
 	return i
 }
 
-// Key returns an idempotency key for the attempt or, with [orrery.KeyOfExecution], for all attempts
+// Key returns an idempotency key for the attempt or, with [option.KeyOfExecution], for all attempts
 // of its execution on one member. It includes the cluster, since every cluster counts from 1.
 func (i Identity) Key(of string) string {
 	key := i.attempt
-	if of == orrery.KeyOfExecution {
+	if of == option.KeyOfExecution {
 		key = key[:strings.LastIndexByte(key, '.')]
 	}
 	return strings.TrimPrefix(i.cluster+"-"+key, "-")
@@ -158,7 +161,7 @@ func (i Identity) Key(of string) string {
 func (i Identity) Headers() iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
 		for _, h := range [...][2]string{
-			{"Idempotency-Key", i.Key(orrery.KeyOfAttempt)},
+			{"Idempotency-Key", i.Key(option.KeyOfAttempt)},
 			{"X-Orrery-Job", i.job},
 			{"X-Orrery-Execution", i.execution},
 			{"X-Orrery-Due", i.due},
@@ -178,9 +181,9 @@ func (i Identity) Headers() iter.Seq2[string, string] {
 // Environment returns the identity and the plain parameters as environment variables, and the ends of
 // its parents in a chain: ORRERY_PARENT_… is the one that ended last, ORRERY_PARENT_1_… and so on are all of
 // them, in the order in which they ended. ENV_JOB_NAME is Dkron's.
-func Environment(run *orrerypb.RunAttempt) []orrery.Pair {
+func Environment(run *orrerypb.RunAttempt) []option.Pair {
 	i := IdentityOf(run)
-	env := []orrery.Pair{
+	env := []option.Pair{
 		{Name: "ENV_JOB_NAME", Value: i.job},
 		{Name: "ORRERY_CLUSTER", Value: i.cluster},
 		{Name: "ORRERY_JOB", Value: i.job},
@@ -191,17 +194,17 @@ func Environment(run *orrerypb.RunAttempt) []orrery.Pair {
 		{Name: "ORRERY_FENCE", Value: i.fence},
 		{Name: "ORRERY_CAUSE", Value: i.cause},
 	}
-	if run.GetTotal() > 0 || IsTest(orrery.Fence(run.GetAttempt().GetFence())) { // an older leader does not say
+	if run.GetTotal() > 0 || IsTest(execution.Fence(run.GetAttempt().GetFence())) { // an older leader does not say
 		env = append(env,
-			orrery.Pair{Name: "ORRERY_INDEX", Value: strconv.Itoa(int(run.GetIndex()))},
-			orrery.Pair{Name: "ORRERY_TOTAL", Value: strconv.Itoa(max(int(run.GetTotal()), 1))})
+			option.Pair{Name: "ORRERY_INDEX", Value: strconv.Itoa(int(run.GetIndex()))},
+			option.Pair{Name: "ORRERY_TOTAL", Value: strconv.Itoa(max(int(run.GetTotal()), 1))})
 	}
 	if i.trace != "" {
-		env = append(env, orrery.Pair{Name: "TRACEPARENT", Value: i.trace})
+		env = append(env, option.Pair{Name: "TRACEPARENT", Value: i.trace})
 	}
 	params := run.GetParams().GetPlain()
 	for _, name := range slices.Sorted(maps.Keys(params)) {
-		env = append(env, orrery.Pair{Name: name, Value: params[name]})
+		env = append(env, option.Pair{Name: name, Value: params[name]})
 	}
 	parents := run.GetParents()
 	for n, p := range parents {
@@ -209,17 +212,17 @@ func Environment(run *orrerypb.RunAttempt) []orrery.Pair {
 	}
 	if len(parents) > 0 {
 		env = append(env, parentEnvironment("ORRERY_PARENT_", parents[len(parents)-1])...)
-		env = append(env, orrery.Pair{Name: "ORRERY_PARENTS", Value: strconv.Itoa(len(parents))})
+		env = append(env, option.Pair{Name: "ORRERY_PARENTS", Value: strconv.Itoa(len(parents))})
 	}
 	return env
 }
 
-func parentEnvironment(prefix string, p *orrerypb.Parent) []orrery.Pair {
-	output := string(spool.WrittenByAll(p.GetOutput(), orrery.Outcome(p.GetOutcome()) == orrery.OutcomeSucceeded))
-	return []orrery.Pair{
+func parentEnvironment(prefix string, p *orrerypb.Parent) []option.Pair {
+	output := string(spool.WrittenByAll(p.GetOutput(), execution.Outcome(p.GetOutcome()) == execution.OutcomeSucceeded))
+	return []option.Pair{
 		{Name: prefix + "JOB", Value: p.GetJob()},
 		{Name: prefix + "EXECUTION", Value: strconv.FormatUint(p.GetExecution(), 10)},
-		{Name: prefix + "OUTCOME", Value: orrery.Outcome(p.GetOutcome()).String()},
+		{Name: prefix + "OUTCOME", Value: execution.Outcome(p.GetOutcome()).String()},
 		{Name: prefix + "OUTPUT", Value: strings.ReplaceAll(output, "\x00", "")}, // variables cannot contain zero bytes
 	}
 }
@@ -228,7 +231,7 @@ func parentEnvironment(prefix string, p *orrerypb.Parent) []orrery.Pair {
 // recognize duplicates.
 func MessageID(run *orrerypb.RunAttempt) string {
 	i := IdentityOf(run)
-	return fmt.Sprintf("%s/%s/%s", i.job, i.due, i.Key(orrery.KeyOfExecution))
+	return fmt.Sprintf("%s/%s/%s", i.job, i.due, i.Key(option.KeyOfExecution))
 }
 
 // TLS contains the TLS options of an attempt.
@@ -240,7 +243,7 @@ type TLS struct {
 
 // ReadTLS reads the TLS options of an executor. noVerify is its name for the option that skips
 // verification.
-func ReadTLS(o *orrery.OptionValues, noVerify string, s *supervisorpb.Settings) TLS {
+func ReadTLS(o *option.Values, noVerify string, s *supervisorpb.Settings) TLS {
 	return TLS{
 		noVerify: o.Switch(noVerify),
 		CertFile: o.Text("tlsCertificateFile"),
@@ -276,18 +279,18 @@ func (t TLS) config() (*tls.Config, error) {
 	if t.CertFile != "" {
 		cert, err := text.ReadKeyPair(t.CertFile, cmp.Or(t.KeyFile, t.CertFile)) // one file often contains both
 		if err != nil {
-			return nil, orrery.Invalidf("tlsCertificateFile, tlsCertificateKeyFile: %v", err)
+			return nil, check.Invalidf("tlsCertificateFile, tlsCertificateKeyFile: %v", err)
 		}
 		config.Certificates = []tls.Certificate{cert}
 	}
 	if t.CAFile != "" {
 		pem, err := text.ReadPEM(t.CAFile)
 		if err != nil {
-			return nil, orrery.Invalidf("tlsRootCAsFile: %v", err)
+			return nil, check.Invalidf("tlsRootCAsFile: %v", err)
 		}
 		config.RootCAs = x509.NewCertPool()
 		if !config.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, orrery.Invalidf("tlsRootCAsFile: %s contains no PEM certificate", t.CAFile)
+			return nil, check.Invalidf("tlsRootCAsFile: %s contains no PEM certificate", t.CAFile)
 		}
 	}
 	return config, nil

@@ -10,9 +10,10 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/login"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // TokenPrefix lets scanners recognize a token that has leaked.
@@ -38,18 +39,18 @@ func HashOf(token string) string { return fmt.Sprintf("%x", HashToken(token)) }
 // Token is an API token of the member's configuration. Only its hash is stored.
 type Token struct {
 	Name  string
-	Role  orrery.Role // the highest of its roles, in the whole cluster
+	Role  access.Role // the highest of its roles, in the whole cluster
 	Proxy bool        // it may vouch for people
 	Hash  Hash
 }
 
 // ParseRole parses the role of a token, which may be that of a proxy.
-func ParseRole(text string) (role orrery.Role, proxy bool, err error) {
+func ParseRole(text string) (role access.Role, proxy bool, err error) {
 	if text == api.RoleProxy {
-		return orrery.RoleAdmin, true, nil
+		return access.RoleAdmin, true, nil
 	}
-	if role, err = orrery.ParseRole(text); err != nil {
-		err = orrery.Invalidf("role %q: expected read, run, write or admin; or ping or proxy", text)
+	if role, err = access.ParseRole(text); err != nil {
+		err = check.Invalidf("role %q: expected read, run, write or admin; or ping or proxy", text)
 	}
 	return role, false, err
 }
@@ -58,7 +59,7 @@ func ParseRole(text string) (role orrery.Role, proxy bool, err error) {
 func ParseToken(text string) (Token, error) {
 	parts := strings.Split(text, ":")
 	if len(parts) != 3 || parts[0] == "" {
-		return Token{}, orrery.Invalidf(
+		return Token{}, check.Invalidf(
 			"expected name:role:hash, the line that orrery token create prints below the token",
 		)
 	}
@@ -66,21 +67,21 @@ func ParseToken(text string) (Token, error) {
 	for word := range strings.SplitSeq(parts[1], "+") {
 		role, proxy, err := ParseRole(word)
 		if err != nil {
-			return Token{}, orrery.Invalidf("api token %q: %v", t.Name, err)
+			return Token{}, check.Invalidf("api token %q: %v", t.Name, err)
 		}
 		t.Role = max(t.Role, role)
 		t.Proxy = t.Proxy || proxy
 	}
 	hash, err := hex.DecodeString(parts[2])
 	if err != nil || len(hash) != len(t.Hash) {
-		return Token{}, orrery.Invalidf(
+		return Token{}, check.Invalidf(
 			"api token %q: its hash must be the SHA-256 of the token, 64 hexadecimal digits",
 			t.Name,
 		)
 	}
 	t.Hash = Hash(hash)
 	if t.Hash == HashToken("") {
-		return Token{}, orrery.Invalidf(
+		return Token{}, check.Invalidf(
 			"api token %q: its hash is that of an empty string: expected a line printed by orrery token create",
 			t.Name,
 		)
@@ -93,7 +94,7 @@ func CheckTokens(tokens []Token) error {
 	seen := map[Hash]Token{}
 	for _, t := range tokens {
 		if first, twice := seen[t.Hash]; twice && first != t {
-			return orrery.Invalidf(
+			return check.Invalidf(
 				"api tokens %q (%s) and %q (%s) have the same hash: remove one, or create a separate token for it",
 				first.Name, first.Role, t.Name, t.Role,
 			)

@@ -17,9 +17,10 @@ import (
 
 	"github.com/coreos/go-oidc/v3/oidc"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 const (
@@ -35,15 +36,15 @@ const (
 
 // Token is an ID token. Until [Verifier.Verify] has accepted it, it is only what a stranger claims.
 type Token struct {
-	orrery.IDToken
+	access.IDToken
 	raw         string
 	from, until time.Time
 }
 
 // Parse decodes a token without verifying it. The error has code Invalid, and does not quote the token.
 func Parse(raw string) (Token, error) {
-	t := Token{raw: strings.TrimSpace(raw), IDToken: orrery.IDToken{Claims: map[string]string{}}}
-	invalid := orrery.Invalidf(
+	t := Token{raw: strings.TrimSpace(raw), IDToken: access.IDToken{Claims: map[string]string{}}}
+	invalid := check.Invalidf(
 		"id_token: expected a JWT of at most %d bytes with the claims iss, aud and exp, as a CI system issues it",
 		maxToken,
 	)
@@ -136,27 +137,27 @@ func NewVerifier(sockets network.Network) *Verifier {
 func (v *Verifier) Verify(ctx context.Context, t Token) error {
 	if now := time.Now(); now.Before(t.from.Add(-maxSkew)) || now.After(t.until.Add(maxSkew)) {
 		utc := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
-		return orrery.Errorf(orrery.Forbidden, "the ID token is valid from %s to %s, but this member's clock shows %s",
+		return check.Errorf(check.Forbidden, "the ID token is valid from %s to %s, but this member's clock shows %s",
 			utc(t.from), utc(t.until), utc(now))
 	}
 	ctx = oidc.ClientContext(ctx, v.client)
 	issuer, err := oidc.NewProvider(ctx, t.Issuer)
 	if mismatch, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok {
-		return orrery.Errorf(orrery.Forbidden, "the issuer %s calls itself %q: they must be equal",
+		return check.Errorf(check.Forbidden, "the issuer %s calls itself %q: they must be equal",
 			t.Issuer, shown(mismatch.Discovered))
 	}
 	if err == nil {
 		err = v.fetchKeys(ctx, issuer)
 	}
 	if err != nil {
-		return orrery.Errorf(orrery.Unavailable, "this member cannot fetch the keys of %s: %s",
+		return check.Errorf(check.Unavailable, "this member cannot fetch the keys of %s: %s",
 			t.Issuer, shown(err.Error()))
 	}
 	if _, err := issuer.Verifier(&oidc.Config{
 		SkipClientIDCheck: true,
 		SkipExpiryCheck:   true,
 	}).Verify(ctx, t.raw); err != nil {
-		return orrery.Errorf(orrery.Forbidden, "the ID token is not signed by %s: %s", t.Issuer, shown(err.Error()))
+		return check.Errorf(check.Forbidden, "the ID token is not signed by %s: %s", t.Issuer, shown(err.Error()))
 	}
 	return nil
 }

@@ -99,7 +99,7 @@ type run struct {
 	world *world
 	model *model
 	calls []string // in a form that can be typed again
-	ids   map[*execution]uint64
+	ids   map[*modelExecution]uint64
 	made  []written
 	count int
 	heard func(request string, status int, header map[string][]string, body string) // nil: nobody listens
@@ -115,7 +115,7 @@ type written struct {
 }
 
 func newRun(knobs ...string) *run {
-	r := &run{world: newWorld(knobs...), model: newModel(), ids: map[*execution]uint64{}}
+	r := &run{world: newWorld(knobs...), model: newModel(), ids: map[*modelExecution]uint64{}}
 	r.model.start = r.world.start
 	r.model.now = r.world.now
 	return r
@@ -252,7 +252,7 @@ func text(v any) string {
 // do runs a step in the world and in the model, and compares the answers.
 func (r *run) do(s step) error {
 	m, path := r.model, "/v1/jobs/"+s.Name
-	m.begun = map[*job]bool{}
+	m.begun = map[*modelJob]bool{}
 	j := m.jobs[s.Name]
 	switch s.Do {
 	case "":
@@ -393,7 +393,7 @@ func (r *run) do(s step) error {
 }
 
 // book books a run for the distant future, or cancels it. Nth is its key.
-func (r *run) book(j *job, s step) error {
+func (r *run) book(j *modelJob, s step) error {
 	if j == nil || j.def.Ephemeral {
 		return nil
 	}
@@ -457,13 +457,13 @@ func missing(defs map[string]definition, def definition) bool {
 
 // finish cancels an open execution, or ends its process.
 func (r *run) finish(s step) error {
-	var open []*execution
+	var open []*modelExecution
 	for x := range r.ids {
 		if x.state == "running" || (x.unstarted() && s.Do == "cancel") {
 			open = append(open, x)
 		}
 	}
-	slices.SortFunc(open, func(x, y *execution) int { return y.id - x.id })
+	slices.SortFunc(open, func(x, y *modelExecution) int { return y.id - x.id })
 	if s.Nth >= len(open) {
 		return nil
 	}
@@ -533,7 +533,7 @@ func (r *run) apply(s step) error {
 		if s.Nth > 0 {
 			m.putNamed(calendarPath, text(calendarBody(s.Nth)))
 		}
-		var written []*job
+		var written []*modelJob
 		for _, name := range slices.Sorted(maps.Keys(s.List)) {
 			if slices.Contains(changes, "create "+name) || slices.Contains(changes, "update "+name) {
 				written = append(written, m.define(name, s.List[name]))

@@ -10,14 +10,14 @@ import (
 
 // model is the behavior that the API's documentation promises.
 type model struct {
-	jobs    map[string]*job
+	jobs    map[string]*modelJob
 	secrets map[string]bool
-	named   map[string]int    // versions of calendars and pauses, by path
-	texts   map[string]string // their definitions
-	paused  bool              // writes of jobs are refused
-	stopped bool              // no due time is fired
-	latest  time.Duration     // due time that was missed
-	begun   map[*job]bool     // chained jobs that were to run in this step
+	named   map[string]int     // versions of calendars and pauses, by path
+	texts   map[string]string  // their definitions
+	paused  bool               // writes of jobs are refused
+	stopped bool               // no due time is fired
+	latest  time.Duration      // due time that was missed
+	begun   map[*modelJob]bool // chained jobs that were to run in this step
 
 	// A job was to run twice at once, which is a race, or to catch up twice: the sequence ends there.
 	unsure bool
@@ -48,7 +48,7 @@ type definition struct {
 
 type need struct{ Job, On string }
 
-type job struct {
+type modelJob struct {
 	name     string
 	created  time.Duration
 	missed   []work // of the due times since the schedule was paused
@@ -56,12 +56,12 @@ type job struct {
 	version  int
 	over     bool // ephemeral and done, and needed by others
 	deleted  bool
-	runs     []*execution // all, oldest first
+	runs     []*modelExecution // all, oldest first
 	success  int
 	failed   int
 	skips    int
 	status   string
-	lastFail *execution
+	lastFail *modelExecution
 	booked   map[string]bool // keys of bookings for the distant future
 
 	ends   map[string]string // the latest outcome for each date
@@ -70,9 +70,9 @@ type job struct {
 	gaps   map[work]bool // of due times that were skipped together; whether they are owed depends on the kind of pause
 }
 
-type execution struct {
+type modelExecution struct {
 	id      int
-	job     *job
+	job     *modelJob
 	def     definition
 	cause   string
 	state   string // held, waiting, running, or the outcome
@@ -88,13 +88,13 @@ type tree struct {
 	ownDate bool
 	given   bool // its root was given a value
 	open    int
-	ended   []*execution
-	decided map[*job]bool
+	ended   []*modelExecution
+	decided map[*modelJob]bool
 }
 
 func newModel() *model {
 	return &model{
-		jobs:    map[string]*job{},
+		jobs:    map[string]*modelJob{},
 		secrets: map[string]bool{},
 		named:   map[string]int{},
 		texts:   map[string]string{},
@@ -209,10 +209,10 @@ func (m *model) put(name string, def definition) bool {
 // write defines a job, and starts the executions that need no longer wait.
 func (m *model) write(name string, def definition) { m.review(m.define(name, def)) }
 
-func (m *model) define(name string, def definition) *job {
+func (m *model) define(name string, def definition) *modelJob {
 	j := m.jobs[name]
 	if j == nil {
-		j = &job{
+		j = &modelJob{
 			name: name, created: m.now, booked: map[string]bool{},
 			ends: map[string]string{}, undone: map[work]undone{}, gaps: map[work]bool{},
 		}
@@ -281,19 +281,19 @@ func (m *model) catchUp() {
 			j.missed = nil
 			// They alternate.
 			m.unsure = m.unsure ||
-				slices.ContainsFunc(j.open("running"), func(x *execution) bool { return x.cause == "catch_up" })
+				slices.ContainsFunc(j.open("running"), func(x *modelExecution) bool { return x.cause == "catch_up" })
 			m.run(j, "catch_up", newTree(latest), false)
 		}
 	}
 }
 
 // skip records that missed due times are skipped.
-func (m *model) skip(j *job) {
+func (m *model) skip(j *modelJob) {
 	for _, w := range j.missed {
 		j.gaps[w] = true
 	}
 	m.last++
-	j.runs = append(j.runs, &execution{
+	j.runs = append(j.runs, &modelExecution{
 		id:    m.last,
 		job:   j,
 		def:   j.def,
@@ -305,7 +305,7 @@ func (m *model) skip(j *job) {
 }
 
 // next returns the first due time after now. They are counted from the creation of the job.
-func (j *job) next(now time.Duration) time.Duration {
+func (j *modelJob) next(now time.Duration) time.Duration {
 	if j.def.Every == 0 || j.def.Disabled || j.over {
 		return math.MaxInt64
 	}
@@ -335,20 +335,20 @@ func (m *model) remove(name string) {
 	}
 }
 
-func (x *execution) unstarted() bool { return x.state == "held" || x.state == "waiting" }
+func (x *modelExecution) unstarted() bool { return x.state == "held" || x.state == "waiting" }
 
-func (j *job) unstarted() []*execution {
-	return slices.DeleteFunc(slices.Clone(j.runs), func(x *execution) bool { return !x.unstarted() })
+func (j *modelJob) unstarted() []*modelExecution {
+	return slices.DeleteFunc(slices.Clone(j.runs), func(x *modelExecution) bool { return !x.unstarted() })
 }
 
 // mustHold reports whether a pause or disabled holds an execution that has not started.
-func (m *model) mustHold(x *execution) bool {
+func (m *model) mustHold(x *modelExecution) bool {
 	return x.cause != "manual" &&
 		(x.job.def.Disabled || m.named[pausePath(x.job.name)] > 0 || (m.stopped && x.cause != "chain"))
 }
 
 // review holds and frees the executions of a job, and starts those that need no longer wait.
-func (m *model) review(j *job) {
+func (m *model) review(j *modelJob) {
 	for _, x := range j.open("waiting") {
 		if m.mustHold(x) {
 			x.state = "held"
@@ -370,7 +370,7 @@ func (m *model) reviewAll() {
 	}
 }
 
-func (j *job) open(state string) (all []*execution) {
+func (j *modelJob) open(state string) (all []*modelExecution) {
 	for _, x := range j.runs {
 		if x.state == state {
 			all = append(all, x)
@@ -380,13 +380,13 @@ func (j *job) open(state string) (all []*execution) {
 }
 
 // run runs a job for a cause, as its overlap policy says. With owed, the run is that even if its job is not dated.
-func (m *model) run(j *job, cause string, t *tree, owed bool) *execution {
+func (m *model) run(j *modelJob, cause string, t *tree, owed bool) *modelExecution {
 	if cause == "chain" {
 		m.unsure = m.unsure || (m.begun[j] && (j.def.Overlap != "allow" || j.def.Ephemeral))
 		m.begun[j] = true
 	}
 	m.last++
-	x := &execution{id: m.last, job: j, def: j.def, cause: cause, tree: t, owed: owed || m.isDated(j.name)}
+	x := &modelExecution{id: m.last, job: j, def: j.def, cause: cause, tree: t, owed: owed || m.isDated(j.name)}
 	j.runs = append(j.runs, x)
 	t.open++
 	switch {
@@ -403,7 +403,7 @@ func (m *model) run(j *job, cause string, t *tree, owed bool) *execution {
 }
 
 // enter applies the overlap policy to an execution.
-func (m *model) enter(x *execution) {
+func (m *model) enter(x *modelExecution) {
 	j := x.job
 	overlap := j.def.Overlap
 	if j.def.Ephemeral && overlap == "allow" {
@@ -430,7 +430,7 @@ func (m *model) enter(x *execution) {
 	}
 }
 
-func (m *model) begin(x *execution) {
+func (m *model) begin(x *modelExecution) {
 	x.state = "running"
 	switch x.def.Command {
 	case "true":
@@ -441,7 +441,7 @@ func (m *model) begin(x *execution) {
 }
 
 // end ends an execution and applies the consequences.
-func (m *model) end(x *execution, outcome string) {
+func (m *model) end(x *modelExecution, outcome string) {
 	j := x.job
 	x.state = outcome
 	switch outcome {
@@ -466,7 +466,7 @@ func (m *model) end(x *execution, outcome string) {
 	m.release(j)
 }
 
-func (m *model) retire(j *job) {
+func (m *model) retire(j *modelJob) {
 	if !m.isNeeded(j.name) {
 		m.remove(j.name)
 		m.sweep()
@@ -479,7 +479,7 @@ func (m *model) retire(j *job) {
 }
 
 // release starts the oldest waiting execution if none is running.
-func (m *model) release(j *job) {
+func (m *model) release(j *modelJob) {
 	for !j.deleted {
 		waiting := j.open("waiting")
 		if len(waiting) == 0 || (len(j.open("running")) > 0 && (j.def.Overlap != "allow" || j.def.Ephemeral)) {
@@ -490,7 +490,7 @@ func (m *model) release(j *job) {
 }
 
 // follow runs the jobs that run after an execution.
-func (m *model) follow(x *execution) {
+func (m *model) follow(x *modelExecution) {
 	t := x.tree
 	var dependents []string
 	if !x.job.deleted { // else they need the job that has the name now
@@ -508,7 +508,7 @@ func (m *model) follow(x *execution) {
 	if t.open > 0 {
 		return
 	}
-	var joins []*job
+	var joins []*modelJob
 	for _, name := range m.names() {
 		child := m.jobs[name]
 		if len(child.def.Needs) > 1 && !t.decided[child] && joined(child.def, t.ended) {
@@ -525,17 +525,17 @@ func (m *model) follow(x *execution) {
 	}
 }
 
-func joined(def definition, ended []*execution) bool {
+func joined(def definition, ended []*modelExecution) bool {
 	met := 0
 	for _, n := range def.Needs {
-		if slices.ContainsFunc(ended, func(x *execution) bool { return x.job.name == n.Job && matches(n, x) }) {
+		if slices.ContainsFunc(ended, func(x *modelExecution) bool { return x.job.name == n.Job && matches(n, x) }) {
 			met++
 		}
 	}
 	return met == len(def.Needs) || (def.Any && met > 0)
 }
 
-func matches(n need, x *execution) bool {
+func matches(n need, x *modelExecution) bool {
 	return n.On == "always" || (n.On == "success" && x.state == "succeeded") ||
 		(n.On == "failure" && x.state == "failed")
 }
@@ -545,7 +545,7 @@ const defaultHistory = 100
 
 // kept returns the executions in a job's history, latest first: all open ones, the latest finished ones and the
 // latest failure, plus as many skips, but at most twenty, and those whose owed work is undone.
-func (j *job) kept() (all []*execution) {
+func (j *modelJob) kept() (all []*modelExecution) {
 	ended, skipped := 0, 0
 	for _, x := range slices.Backward(j.runs) {
 		switch {
@@ -566,7 +566,7 @@ func (j *job) kept() (all []*execution) {
 	return all
 }
 
-func (j *job) clear() {
+func (j *modelJob) clear() {
 	for _, x := range j.runs {
 		if x.state != "running" && !x.unstarted() {
 			x.dropped = true
@@ -581,7 +581,7 @@ func (j *job) clear() {
 	clear(j.gaps)
 }
 
-func (x *execution) String() string {
+func (x *modelExecution) String() string {
 	state := map[string]string{"held": "queued", "waiting": "queued"}[x.state]
 	if state == "" {
 		state = x.state
@@ -589,7 +589,7 @@ func (x *execution) String() string {
 	return x.cause + " " + state
 }
 
-func texts(all []*execution) string {
+func texts(all []*modelExecution) string {
 	var text []string
 	for _, x := range all {
 		text = append(text, x.String())

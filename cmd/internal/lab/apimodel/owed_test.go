@@ -18,7 +18,7 @@ type work struct {
 
 // undone is owed work that has failed or was dropped.
 type undone struct {
-	x      *execution
+	x      *modelExecution
 	failed bool
 }
 
@@ -40,7 +40,7 @@ var steps = rapid.Custom(func(t *rapid.T) (all []step) {
 func (d definition) forPreviousDate() bool { return d.Calendar || d.WaitFor != nil }
 
 // today returns the date that a run of a job is for, unless it is given one.
-func (m *model) today(j *job) string {
+func (m *model) today(j *modelJob) string {
 	now := m.start.Add(m.now).UTC()
 	if j.def.forPreviousDate() {
 		now = now.AddDate(0, 0, -1)
@@ -61,23 +61,23 @@ func (m *model) isDated(name string) bool {
 
 // newTree returns the tree for a run that follows no other.
 func newTree(w work) *tree {
-	return &tree{work: w, decided: map[*job]bool{}}
+	return &tree{work: w, decided: map[*modelJob]bool{}}
 }
 
 // keepsTurn reports whether an execution waits for the other work of its job, whatever the overlap policy.
-func (x *execution) keepsTurn() bool { return x.owed && x.cause == "chain" }
+func (x *modelExecution) keepsTurn() bool { return x.owed && x.cause == "chain" }
 
-func (x *execution) sameWork(y *execution) bool { return x.tree.work == y.tree.work }
+func (x *modelExecution) sameWork(y *modelExecution) bool { return x.tree.work == y.tree.work }
 
 // rivals returns those of some executions that may be dropped for one, or it for them.
-func (x *execution) rivals(all []*execution) []*execution {
-	return slices.DeleteFunc(slices.Clone(all), func(y *execution) bool {
+func (x *modelExecution) rivals(all []*modelExecution) []*modelExecution {
+	return slices.DeleteFunc(slices.Clone(all), func(y *modelExecution) bool {
 		return !x.sameWork(y) && (x.keepsTurn() || y.keepsTurn())
 	})
 }
 
 // drop ends an execution early, whose work nobody has let go.
-func (m *model) drop(x *execution, outcome string) {
+func (m *model) drop(x *modelExecution, outcome string) {
 	j, w := x.job, x.tree.work
 	spare := w.value == "" && !x.tree.ownDate && w.date <= j.done && j.ends[w.date] == "succeeded"
 	if x.owed && !spare && !j.undone[w].failed {
@@ -87,7 +87,7 @@ func (m *model) drop(x *execution, outcome string) {
 }
 
 // trackWork notes what an execution that has ended has done, or has failed at.
-func (j *job) trackWork(x *execution) {
+func (j *modelJob) trackWork(x *modelExecution) {
 	w := x.tree.work
 	if x.state != "skipped" {
 		j.ends[w.date] = x.state
@@ -103,10 +103,10 @@ func (j *job) trackWork(x *execution) {
 	}
 }
 
-func (x *execution) isUndone() bool { return x.job.undone[x.tree.work].x == x }
+func (x *modelExecution) isUndone() bool { return x.job.undone[x.tree.work].x == x }
 
 // runByHand runs a job, for the date of the step. Nth is the value of its parameter, of which 1 is the default.
-func (r *run) runByHand(j *job, s step) error {
+func (r *run) runByHand(j *modelJob, s step) error {
 	path, body := "/v1/jobs/"+s.Name+"/run", ""
 	if j == nil {
 		_, err := r.write("POST", path, "", 404)
@@ -134,7 +134,7 @@ func (r *run) runByHand(j *job, s step) error {
 }
 
 // dismiss lets the oldest owed work of a job go, or with Yes all its work. It does nothing if none is undone.
-func (r *run) dismiss(j *job, s step) error {
+func (r *run) dismiss(j *modelJob, s step) error {
 	if j == nil || len(j.undone) == 0 {
 		return nil
 	}
@@ -143,7 +143,7 @@ func (r *run) dismiss(j *job, s step) error {
 		clear(j.undone)
 		clear(j.gaps)
 	} else {
-		oldest := j.runs[slices.IndexFunc(j.runs, (*execution).isUndone)]
+		oldest := j.runs[slices.IndexFunc(j.runs, (*modelExecution).isUndone)]
 		delete(j.undone, oldest.tree.work)
 		body = text(map[string]string{"execution": strconv.FormatUint(r.ids[oldest], 10)})
 	}
@@ -152,7 +152,7 @@ func (r *run) dismiss(j *job, s step) error {
 }
 
 // checkAttention requires that attention names the owed work that a job has left undone, and no other.
-func (r *run) checkAttention(j *job) error {
+func (r *run) checkAttention(j *modelJob) error {
 	var entries []struct {
 		Job, Kind, Execution, Date string
 		Owed                       bool

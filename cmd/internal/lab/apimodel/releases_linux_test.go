@@ -18,10 +18,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -95,8 +96,8 @@ var laterTexts = []laterText{
 	{name: "labels", write: func(job map[string]any, _ string) {
 		job["labels"] = map[string]any{"scope": "billing", "team": "billing"}
 	}, fresh: true},
-	{name: "scope name", write: func(job map[string]any, _ string) {
-		job["metadata"] = map[string]any{orrery.ScopeKey: "billing", "scope": "*"}
+	{name: "scope name", write: func(fields map[string]any, _ string) {
+		fields["metadata"] = map[string]any{job.ScopeKey: "billing", "scope": "*"}
 	}},
 }
 
@@ -235,7 +236,7 @@ func contents(t *testing.T, s *store.State) []string {
 	}
 	for _, x := range executionsOf(s) {
 		lines = append(lines, fmt.Sprintf("execution %d of %s: %v %s",
-			x.Id, x.JobName, orrery.Outcome(x.Outcome), x.Reason))
+			x.Id, x.JobName, execution.Outcome(x.Outcome), x.Reason))
 	}
 	return lines
 }

@@ -9,13 +9,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/memserver"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -206,13 +206,13 @@ func (b *box) After(d time.Duration, msg any) (stop func()) {
 }
 
 // finish ends the process of an execution that hangs.
-func (w *world) finish(execution uint64, succeeded bool) {
-	r := orrery.Result{Succeeded: succeeded}
+func (w *world) finish(id uint64, succeeded bool) {
+	r := execution.Result{Succeeded: succeeded}
 	if !succeeded {
 		r.ExitCode = 1
-		r.Reason = orrery.ReasonExit
+		r.Reason = execution.ReasonExit
 	}
-	w.machine.Finish(execution, r)
+	w.machine.Finish(id, r)
 }
 
 // The API's dependencies.

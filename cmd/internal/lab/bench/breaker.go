@@ -17,9 +17,9 @@ import (
 	"text/template"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // The built-in faults. Custom commands can add others.
@@ -102,7 +102,7 @@ type templateData struct{ Member, Fault string }
 func Commands(broken map[string]string, heal string) (Breaker, error) {
 	c := commands{broken: map[string]*template.Template{}}
 	if strings.TrimSpace(heal) == "" {
-		return nil, orrery.Invalidf(
+		return nil, check.Invalidf(
 			"heal: missing: expected a command that undoes the faults, such as 'docker start {{.Member}}'",
 		)
 	}
@@ -124,12 +124,12 @@ func parseCommand(name, text string) (*template.Template, error) {
 		var one, other strings.Builder
 		err = errors.Join(t.Execute(&one, templateData{"m1", Kill}), t.Execute(&other, templateData{"m2", Kill}))
 		if err == nil && one.String() == other.String() {
-			return nil, orrery.Invalidf("%s %q: expected {{.Member}} in it, because it must depend on the member",
+			return nil, check.Invalidf("%s %q: expected {{.Member}} in it, because it must depend on the member",
 				name, text)
 		}
 	}
 	if err != nil {
-		return nil, orrery.Invalidf("%s %q: %v: expected a command with {{.Member}}", name, text, err)
+		return nil, check.Invalidf("%s %q: %v: expected a command with {{.Member}}", name, text, err)
 	}
 	return t, nil
 }

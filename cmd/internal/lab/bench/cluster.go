@@ -232,14 +232,14 @@ func (c *cluster) clients(ctx context.Context, n int, do func(ctx context.Contex
 	return context.Cause(ctx)
 }
 
-// job is a job as JSON for the API.
-type job map[string]any
+// jobJSON is a job as JSON for the API.
+type jobJSON map[string]any
 
 func jobName(i int) string { return fmt.Sprintf("bench-%06d", i) }
 
 // put writes the jobs from..to-1 concurrently. It returns how long each took, and how long all took.
 func (c *cluster) put(
-	ctx context.Context, from, to int, job func(i int) job,
+	ctx context.Context, from, to int, job func(i int) jobJSON,
 ) (took []time.Duration, all time.Duration, err error) {
 	took = make([]time.Duration, to-from)
 	began := time.Now()

@@ -127,7 +127,7 @@ func (b *Bench) owed(ctx context.Context, r *Result) error {
 func (c *cluster) runForCustomers(ctx context.Context, s service, customers int) (figures []Figure, err error) {
 	invoice := s.job(0)
 	invoice["name"] = "invoice"
-	invoice["params"] = job{"customer": job{"type": "number"}}
+	invoice["params"] = jobJSON{"customer": jobJSON{"type": "number"}}
 	err = poll(ctx, func(ctx context.Context) error { // a new cluster refuses it until it has raised its version
 		return c.call(ctx, c.url(0), "POST", "/v1/jobs", invoice, nil)
 	})
@@ -138,7 +138,7 @@ func (c *cluster) runForCustomers(ctx context.Context, s service, customers int)
 		c.bench.opts.Say("running a job for %d customers", customers)
 		before := c.cpuUsage()
 		err := c.clients(ctx, customers, func(ctx context.Context, i int) error {
-			return c.call(ctx, c.url(i), "POST", "/v1/jobs/invoice/run", job{"customer": i}, nil)
+			return c.call(ctx, c.url(i), "POST", "/v1/jobs/invoice/run", jobJSON{"customer": i}, nil)
 		})
 		if err == nil {
 			err = c.awaitIdle(ctx)

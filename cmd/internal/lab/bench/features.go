@@ -54,10 +54,10 @@ func (b *Bench) lock(ctx context.Context, r *Result) error {
 				return err
 			}
 			return c.clients(ctx, 1+lockWaiters, func(ctx context.Context, i int) error {
-				j := job{
+				j := jobJSON{
 					"name":     fmt.Sprintf("locked-%d", i),
 					"schedule": "@manually",
-					"uses":     job{"bench": 1},
+					"uses":     jobJSON{"bench": 1},
 					"command":  "sleep 86400",
 				}
 				if err := c.call(ctx, c.url(i), "POST", "/v1/jobs", j, nil); err != nil {
@@ -78,7 +78,9 @@ func (b *Bench) bookings(ctx context.Context, r *Result) error {
 		t.label = fmt.Sprintf("the same booked, beside %d bookings", b.opts.Bookings)
 		t.booked = true
 		t.prepare = func(c *cluster, ctx context.Context) error {
-			remind := job{"name": "remind", "params": job{"customer": job{"type": "number"}}, "command": "true"}
+			remind := jobJSON{
+				"name": "remind", "params": jobJSON{"customer": jobJSON{"type": "number"}}, "command": "true",
+			}
 			if err := poll(ctx, func(ctx context.Context) error {
 				return c.call(ctx, c.url(0), "POST", "/v1/jobs", remind, nil)
 			}); err != nil {
@@ -101,7 +103,7 @@ func (b *Bench) bookings(ctx context.Context, r *Result) error {
 func (c *cluster) book(ctx context.Context, name string, i int, at time.Time) error {
 	var values any
 	if name == "remind" {
-		values = job{"customer": i}
+		values = jobJSON{"customer": i}
 	}
 	return c.call(ctx,
 		c.url(i),

@@ -34,12 +34,12 @@ func (b *Bench) hang(ctx context.Context, r *Result) error {
 
 func (c *cluster) measureBesideCallers(ctx context.Context, r *Result, label string, s service, callers int) error {
 	starts := filepath.Join(c.live.Dir, "starts")
-	command := job{"name": "command", "schedule": "@every 1s", "concurrency": "forbid", "command": "date +%s%N >>'" + starts + "'"}
+	command := jobJSON{"name": "command", "schedule": "@every 1s", "concurrency": "forbid", "command": "date +%s%N >>'" + starts + "'"}
 	healthy := periodicLoad{jobs: healthyCalls, period: time.Second, spread: true, skips: true, label: label}
 	healthy.prepare = func(c *cluster, ctx context.Context) error {
 		c.bench.opts.Say("writing %d jobs that are due every %v", callers, callTimeout)
 		load := periodicLoad{jobs: callers, period: callTimeout, spread: true, anchor: firstDue(slowWrites(callers) / 4)}
-		_, _, err := c.put(ctx, healthyCalls, healthyCalls+callers, func(i int) job {
+		_, _, err := c.put(ctx, healthyCalls, healthyCalls+callers, func(i int) jobJSON {
 			j := s.job(i)
 			j["schedule"] = "@every " + load.period.String()
 			j["starts_at"] = load.anchor.Add(load.offset(i - healthyCalls)).UTC().Format(time.RFC3339Nano)

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // batch is a number of starts of true: as the items of one run, or as a run each.
@@ -27,15 +27,15 @@ func (t batch) String() string {
 	return fmt.Sprintf("%d items", t.size)
 }
 
-func (t batch) job() job {
+func (t batch) job() jobJSON {
 	if t.separate {
-		return job{"name": "separate", "schedule": "@manually", "command": "true"}
+		return jobJSON{"name": "separate", "schedule": "@manually", "command": "true"}
 	}
 	if t.sleeps > 0 {
 		command := fmt.Sprint("sleep ", t.sleeps.Seconds())
-		return job{"name": "long-items", "schedule": "@manually", "command": command, "each": t.size}
+		return jobJSON{"name": "long-items", "schedule": "@manually", "command": command, "each": t.size}
 	}
-	return job{"name": fmt.Sprintf("items-%d", t.size), "schedule": "@manually", "command": "true", "each": t.size}
+	return jobJSON{"name": fmt.Sprintf("items-%d", t.size), "schedule": "@manually", "command": "true", "each": t.size}
 }
 
 func (t batch) runs() int {
@@ -60,7 +60,7 @@ func (c *cluster) longBatch(ctx context.Context) (batch, error) {
 	err := c.call(ctx, c.leaderURL(ctx), "GET", "/v1/members", nil, &members)
 	long := batch{sleeps: min(longItem, c.bench.opts.Duration)}
 	for _, m := range members {
-		long.size = min(long.size+m.Slots, orrery.MaxItems)
+		long.size = min(long.size+m.Slots, job.MaxItems)
 	}
 	return long, err
 }

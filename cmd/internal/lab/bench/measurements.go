@@ -204,8 +204,11 @@ func (c *cluster) stopLeader(
 }
 
 // idle returns a job that will not be due during a measurement.
-func idle(int) job {
-	return job{"schedule": "0 0 4 1 1 *", "executor": "shell", "executor_config": map[string]string{"command": "true"}}
+func idle(int) jobJSON {
+	return jobJSON{
+		"schedule": "0 0 4 1 1 *", "executor": "shell",
+		"executor_config": map[string]string{"command": "true"},
+	}
 }
 
 // writes measures how fast jobs are written, in steps that show the effect of existing jobs.

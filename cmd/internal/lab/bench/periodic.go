@@ -35,8 +35,8 @@ func (t periodicLoad) offset(i int) time.Duration {
 }
 
 // job returns the i-th job. It has one retry, in case its member loses the attempt.
-func (t periodicLoad) job(i int) job {
-	j := job{
+func (t periodicLoad) job(i int) jobJSON {
+	j := jobJSON{
 		"schedule":        "@every " + t.period.String(),
 		"starts_at":       t.anchor.Add(t.offset(i)).UTC().Format(time.RFC3339Nano),
 		"retries":         1,

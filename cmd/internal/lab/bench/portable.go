@@ -58,7 +58,7 @@ func (w *portableLoad) begin(ctx context.Context, c *cluster, url, tag string, l
 	c.bench.opts.Say("writing %d jobs named %s-…, which call %s", w.jobs, w.name, w.sink.url)
 	w.expires = time.Now().Add(lasts + 15*time.Minute)
 	err := c.clients(ctx, w.jobs, func(ctx context.Context, i int) error {
-		return c.call(ctx, url, "POST", "/v1/jobs", job{
+		return c.call(ctx, url, "POST", "/v1/jobs", jobJSON{
 			"name":            w.job(i),
 			"schedule":        fmt.Sprintf("%d/%d * * * * *", i%period, period),
 			"retries":         1,

@@ -13,11 +13,13 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/link"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
 	sockets "github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // startIdleWorkers runs n remote workers in this process, until stop. The context ends if one of them fails.
@@ -42,7 +44,7 @@ func runIdleWorker(ctx context.Context, name, address, token string, fail func(e
 		return err
 	}
 	const slots = 8
-	executors := []string{orrery.ExecutorShell, orrery.ExecutorHTTP}
+	executors := []string{option.ExecutorShell, option.ExecutorHTTP}
 	var links *link.Worker
 	h := host.New(host.Config{
 		Self: name, Incarnation: 1, Emit: func(string, any) {}, Failed: fail,
@@ -65,7 +67,7 @@ func runIdleWorker(ctx context.Context, name, address, token string, fail func(e
 			Slots:     slots,
 			Executors: executors,
 			Start:     host.BootID(),
-			Resources: map[string]int64{orrery.ResourceCPU: 2, orrery.ResourceMemory: 1 << 30},
+			Resources: map[string]int64{placement.ResourceCPU: 2, placement.ResourceMemory: 1 << 30},
 		},
 		Roster: actors.RosterBoot{Member: actors.Member{Name: name, Incarnation: 1}},
 	})
@@ -82,7 +84,7 @@ type idleSupervisor struct{ fail func(error) }
 func (s idleSupervisor) Start(actors.StartProcess) {
 	s.fail(errors.New("an idle worker was given a job"))
 }
-func (idleSupervisor) End(orrery.Fence, orrery.Reason) {}
-func (idleSupervisor) SetLease(time.Duration)          {}
-func (idleSupervisor) SetLeased(orrery.Fence, bool)    {}
-func (idleSupervisor) Forget(orrery.Fence)             {}
+func (idleSupervisor) End(execution.Fence, execution.Reason) {}
+func (idleSupervisor) SetLease(time.Duration)                {}
+func (idleSupervisor) SetLeased(execution.Fence, bool)       {}
+func (idleSupervisor) Forget(execution.Fence)                {}

@@ -75,7 +75,7 @@ func (s *scaleRun) measure(ctx context.Context) error {
 }
 
 // daily returns the i-th job, which is due once a day: at one of 720 minutes, from six hours after the start.
-func (s *scaleRun) daily(i int) job {
+func (s *scaleRun) daily(i int) jobJSON {
 	j, due := idle(i), s.tick.anchor.UTC().Add(6*time.Hour+time.Duration(i%720)*time.Minute)
 	j["schedule"] = fmt.Sprintf("0 %d %d * * *", due.Minute(), due.Hour())
 	j["timezone"] = "UTC"

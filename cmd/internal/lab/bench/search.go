@@ -31,10 +31,10 @@ func (h haystack) name() string {
 	return fmt.Sprintf("%d-runs", h.runs)
 }
 
-func (h haystack) job() job {
+func (h haystack) job() jobJSON {
 	// The line is not among the last 1 KiB, which the record keeps, and the rest does not compress to nothing.
 	const command = "echo needle; od -An -tx8 -N1024 /dev/urandom"
-	j := job{"name": h.name(), "schedule": "@manually", "command": command, "tags": workerTags}
+	j := jobJSON{"name": h.name(), "schedule": "@manually", "command": command, "tags": workerTags}
 	if h.items > 0 {
 		j["each"] = h.items
 	}

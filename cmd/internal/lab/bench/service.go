@@ -52,8 +52,8 @@ func serve(ctx context.Context, does behavior) (service, error) {
 const callTimeout = 10 * time.Second
 
 // job returns a job without a schedule that calls the service.
-func (s service) job(int) job {
-	return job{
+func (s service) job(int) jobJSON {
+	return jobJSON{
 		"schedule":        "@manually",
 		"executor":        "http",
 		"executor_config": map[string]string{"method": "GET", "url": s.url, "timeout": callTimeout.String()},

@@ -73,8 +73,8 @@ func ownCPU() time.Duration { return rusage(unix.RUSAGE_SELF) + rusage(unix.RUSA
 func (c *cluster) startShell(ctx context.Context, t periodicLoad) error {
 	c.bench.opts.Say("writing %d jobs that run true every %v", t.jobs, t.period)
 	t.anchor = firstDue(slowWrites(t.jobs))
-	_, _, err := c.put(ctx, 0, t.jobs, func(i int) job {
-		return job{
+	_, _, err := c.put(ctx, 0, t.jobs, func(i int) jobJSON {
+		return jobJSON{
 			"schedule":        "@every " + t.period.String(),
 			"starts_at":       t.anchor.Add(t.offset(i)).UTC().Format(time.RFC3339Nano),
 			"executor":        "shell",

@@ -26,7 +26,7 @@ const (
 
 // upload writes the jobs from..to-1 to a started cluster that has the earlier ones. It sends as many files at once as
 // the servers accept, because each upload begins by reading the existing jobs.
-func (c *cluster) upload(ctx context.Context, from, to int, job func(i int) job) error {
+func (c *cluster) upload(ctx context.Context, from, to int, job func(i int) jobJSON) error {
 	if from == to {
 		return nil
 	}
@@ -50,7 +50,7 @@ func (c *cluster) upload(ctx context.Context, from, to int, job func(i int) job)
 // failedPhrase begins the line about a job that an upload has not written.
 const failedPhrase = "fail create "
 
-func (c *cluster) uploadFile(ctx context.Context, member string, from, to int, job func(i int) job) error {
+func (c *cluster) uploadFile(ctx context.Context, member string, from, to int, job func(i int) jobJSON) error {
 	var body, report bytes.Buffer
 	form := multipart.NewWriter(&body)
 	file, _ := form.CreateFormFile("file", "jobs.json") // writes to a buffer cannot fail

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -49,12 +49,12 @@ type Machine struct {
 	mu        sync.Mutex
 	index     uint64 // of the log's last entry
 	term      uint64 // equals the incarnation: each start wins an election
-	processes map[orrery.Fence]*actors.ProcessFound
+	processes map[execution.Fence]*actors.ProcessFound
 }
 
 // New returns a machine whose log continues after an index.
 func New(h Host, index uint64) *Machine {
-	return &Machine{host: h, index: index, processes: map[orrery.Fence]*actors.ProcessFound{}}
+	return &Machine{host: h, index: index, processes: map[execution.Fence]*actors.ProcessFound{}}
 }
 
 // Boot returns the ports for the next start of the agent, which inherits the processes of the previous one. boot has
@@ -113,15 +113,15 @@ func (m *Machine) Running() (all []*orrerypb.RunAttempt) {
 }
 
 // Finish ends the processes of an execution that hangs.
-func (m *Machine) Finish(execution uint64, r orrery.Result) {
+func (m *Machine) Finish(id uint64, r execution.Result) {
 	for _, run := range m.Running() {
-		if a := run.GetAttempt(); a.GetExecution() == execution {
-			m.end(orrery.Fence(a.GetFence()), r)
+		if a := run.GetAttempt(); a.GetExecution() == id {
+			m.end(execution.Fence(a.GetFence()), r)
 		}
 	}
 }
 
-func (m *Machine) end(fence orrery.Fence, r orrery.Result) {
+func (m *Machine) end(fence execution.Fence, r execution.Result) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if p := m.processes[fence]; p != nil && p.Ended == nil {
@@ -135,7 +135,7 @@ func (m *Machine) end(fence orrery.Fence, r orrery.Result) {
 type supervisor struct{ *Machine }
 
 func (s supervisor) Start(p actors.StartProcess) {
-	fence := orrery.Fence(p.Run.GetAttempt().GetFence())
+	fence := execution.Fence(p.Run.GetAttempt().GetFence())
 	s.mu.Lock()
 	s.processes[fence] = &actors.ProcessFound{Run: p.Run}
 	s.mu.Unlock()
@@ -146,33 +146,33 @@ func (s supervisor) Start(p actors.StartProcess) {
 	switch verb, text, _ := strings.Cut(p.Run.GetExecutorConfig()["command"], " "); verb {
 	case "hang":
 	case "say":
-		tail := text[max(0, len(text)-orrery.MaxOutputTail):]
-		s.end(fence, orrery.Result{Succeeded: true, Output: []byte(tail), Truncated: len(tail) < len(text)})
+		tail := text[max(0, len(text)-execution.MaxOutputTail):]
+		s.end(fence, execution.Result{Succeeded: true, Output: []byte(tail), Truncated: len(tail) < len(text)})
 	case "fail":
-		s.end(fence, orrery.Result{
+		s.end(fence, execution.Result{
 			ExitCode: 127,
-			Reason:   orrery.ReasonExit,
+			Reason:   execution.ReasonExit,
 			Output:   []byte("exit status 127; output:\n" + text),
 		})
 	case "false":
-		s.end(fence, orrery.Result{ExitCode: 1, Reason: orrery.ReasonExit})
+		s.end(fence, execution.Result{ExitCode: 1, Reason: execution.ReasonExit})
 	default:
-		s.end(fence, orrery.Result{Succeeded: true, Output: s.Output})
+		s.end(fence, execution.Result{Succeeded: true, Output: s.Output})
 	}
 }
 
-func (s supervisor) End(fence orrery.Fence, reason orrery.Reason) {
-	s.end(fence, orrery.Result{ExitCode: 143, Reason: reason})
+func (s supervisor) End(fence execution.Fence, reason execution.Reason) {
+	s.end(fence, execution.Result{ExitCode: 143, Reason: reason})
 }
 
-func (s supervisor) Forget(fence orrery.Fence) {
+func (s supervisor) Forget(fence execution.Fence) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.processes, fence)
 }
 
-func (supervisor) SetLease(time.Duration)       {}
-func (supervisor) SetLeased(orrery.Fence, bool) {}
+func (supervisor) SetLease(time.Duration)          {}
+func (supervisor) SetLeased(execution.Fence, bool) {}
 
 type log struct{ *Machine }
 

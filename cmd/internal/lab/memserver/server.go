@@ -9,11 +9,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -100,8 +100,8 @@ func (s *Server) Report(r actors.MemberReported) {
 // Say writes text to the stdout of an attempt.
 func (s *Server) Say(run *orrerypb.RunAttempt, text string) {
 	a := run.GetAttempt()
-	out := s.Output.Writer(orrery.AttemptID{
-		Execution: orrery.ExecutionID(a.GetExecution()),
+	out := s.Output.Writer(execution.AttemptID{
+		Execution: execution.ID(a.GetExecution()),
 		Slot:      int(a.GetSlot()),
 		N:         int(a.GetN()),
 	})

@@ -15,8 +15,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -79,7 +82,7 @@ func Of(r *orrerypb.Request, job string) (Question, error) {
 		key, _, _ = strings.Cut(key, "/") // the API appends the rest itself
 		q.Header.Set("Idempotency-Key", key)
 	case key != "":
-		return Question{}, orrery.Invalidf("request id %q: expected one that RequestID derives from a key", key)
+		return Question{}, check.Invalidf("request id %q: expected one that RequestID derives from a key", key)
 	}
 	if r.GetIssuedNs() != 0 {
 		q.Header.Set("X-Orrery-Issued", wire.Time(r.GetIssuedNs()).Format(time.RFC3339Nano))
@@ -113,7 +116,7 @@ func translate(r *orrerypb.Request, job string) (Question, error) {
 		return Question{Method: "POST", Path: pathOf(b.Run.GetName()) + "/run", read: parseEmpty}, nil
 	case *orrerypb.Request_RunForDate:
 		return post(
-			pathOf(b.RunForDate.GetName())+"/run?strict&date="+orrery.Date(b.RunForDate.GetDate()).String(),
+			pathOf(b.RunForDate.GetName())+"/run?strict&date="+schedule.Date(b.RunForDate.GetDate()).String(),
 			b.RunForDate.GetValues().GetPlain(),
 		)
 	case *orrerypb.Request_Book:
@@ -215,7 +218,7 @@ func pathOfPause(p *orrerypb.PauseRequest) string {
 	return "/v1/schedule/resume"
 }
 
-func unsupported(what string) error { return orrery.Invalidf("%s has no form in the HTTP API", what) }
+func unsupported(what string) error { return check.Invalidf("%s has no form in the HTTP API", what) }
 
 func pathOf(job string) string { return "/v1/jobs/" + url.PathEscape(job) }
 
@@ -341,26 +344,26 @@ func parseError(status int, header http.Header, body []byte) *orrerypb.Response 
 	return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(code), Text: text}}
 }
 
-func codeOf(status int) orrery.Code {
+func codeOf(status int) check.Code {
 	switch status {
 	case http.StatusBadRequest:
-		return orrery.Invalid
+		return check.Invalid
 	case http.StatusNotFound:
-		return orrery.NotFound
+		return check.NotFound
 	case http.StatusConflict, http.StatusPreconditionFailed:
-		return orrery.Conflict
+		return check.Conflict
 	case http.StatusServiceUnavailable, http.StatusTooManyRequests:
-		return orrery.Unavailable
+		return check.Unavailable
 	case http.StatusGatewayTimeout:
-		return orrery.Unknown
+		return check.Unknown
 	}
-	return orrery.Internal
+	return check.Internal
 }
 
 func encodeJSON(v any) ([]byte, error) {
 	text, err := json.Marshal(v)
 	if err != nil {
-		return nil, orrery.Invalidf("encode the request: %v", err)
+		return nil, check.Invalidf("encode the request: %v", err)
 	}
 	return text, nil
 }
@@ -399,9 +402,9 @@ func parseJobs(r *orrerypb.Response, body []byte) error {
 func views(jobs []api.Job) []*orrerypb.JobView {
 	all := make([]*orrerypb.JobView, len(jobs))
 	for i, j := range jobs {
-		def, err := j.ToDomain(orrery.ClusterConfig{})
+		def, err := j.ToDomain(job.ClusterConfig{})
 		if err != nil {
-			def = orrery.Job{Name: j.Name, Description: "invalid job: " + err.Error()} // not written by our clients
+			def = job.Job{Name: j.Name, Description: "invalid job: " + err.Error()} // not written by our clients
 		}
 		all[i] = &orrerypb.JobView{
 			Record: &orrerypb.JobRecord{Version: j.Version, Job: wire.FromJob(def)},
@@ -422,20 +425,20 @@ func parseExecutions(r *orrerypb.Response, body []byte, asked *orrerypb.ListExec
 		last := len(r.Executions) - 1
 		if last < 0 || r.Executions[last].GetId() != uint64(slot.Group) {
 			r.Executions = append(r.Executions, &orrerypb.ExecutionRecord{
-				Id: uint64(slot.Group), JobName: slot.JobName, State: uint32(orrery.StateClosed),
+				Id: uint64(slot.Group), JobName: slot.JobName, State: uint32(execution.StateClosed),
 			})
 			last++
 		}
-		var state orrery.State
+		var state execution.State
 		record := r.Executions[last]
-		if record.State == uint32(orrery.StateClosed) && !slot.Closed() &&
+		if record.State == uint32(execution.StateClosed) && !slot.Closed() &&
 			state.UnmarshalText([]byte(slot.State)) == nil {
 			record.State = uint32(state)
 		}
 	}
 	if asked.GetOpen() {
 		r.Executions = slices.DeleteFunc(r.Executions, func(x *orrerypb.ExecutionRecord) bool {
-			return x.State == uint32(orrery.StateClosed)
+			return x.State == uint32(execution.StateClosed)
 		})
 		r.Total = uint64(len(r.Executions))
 	}

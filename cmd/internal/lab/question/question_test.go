@@ -10,11 +10,13 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/question"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -59,7 +61,7 @@ func TestJobsAreReadAsTheyWerePut(t *testing.T) {
 			if unknown, err := definition.Decode(q.Body, &asked); err != nil || len(unknown) > 0 {
 				t.Fatalf("%s: %v, unknown %q in %s", path, err, unknown, q.Body)
 			}
-			words, err := asked.ToDomain(orrery.ClusterConfig{})
+			words, err := asked.ToDomain(job.ClusterConfig{})
 			if err != nil || !proto.Equal(wire.FromJob(words), put) {
 				t.Fatalf("%s: put\n%v\nthe API reads\n%v, %v", path, put, wire.FromJob(words), err)
 			}
@@ -110,7 +112,7 @@ func TestUnsupportedRequests(t *testing.T) {
 			Body:      &orrerypb.Request_DeleteJob{DeleteJob: &orrerypb.JobRequest{Name: "x"}},
 		},
 	} {
-		if q, err := question.Of(r, ""); orrery.CodeOf(err) != orrery.Invalid {
+		if q, err := question.Of(r, ""); check.CodeOf(err) != check.Invalid {
 			t.Errorf("%s: asked as %+v, %v", name, q, err)
 		}
 	}
@@ -142,19 +144,19 @@ func TestRefusals(t *testing.T) {
 		status int
 		header http.Header
 		body   string
-		want   orrery.Code
+		want   check.Code
 	}{
-		"a status alone":                     {400, nil, "no", orrery.Invalid},
-		"no member":                          {404, nil, "", orrery.NotFound},
-		"another version":                    {412, nil, "", orrery.Conflict},
-		"too many":                           {429, nil, "", orrery.Unavailable},
-		"no leader":                          {503, nil, "", orrery.Unavailable},
-		"no answer in time":                  {504, nil, "", orrery.Unknown},
-		"a bug":                              {500, nil, "", orrery.Internal},
-		"a status that the API does not use": {302, nil, "", orrery.Internal},
-		"what the API does not say":          {302, nil, "", orrery.Internal},
-		"a problem that is not":              {404, problem, `{"code":`, orrery.NotFound},
-		"a problem of another house":         {503, problem, `{"title":"down"}`, orrery.Unavailable},
+		"a status alone":                     {400, nil, "no", check.Invalid},
+		"no member":                          {404, nil, "", check.NotFound},
+		"another version":                    {412, nil, "", check.Conflict},
+		"too many":                           {429, nil, "", check.Unavailable},
+		"no leader":                          {503, nil, "", check.Unavailable},
+		"no answer in time":                  {504, nil, "", check.Unknown},
+		"a bug":                              {500, nil, "", check.Internal},
+		"a status that the API does not use": {302, nil, "", check.Internal},
+		"what the API does not say":          {302, nil, "", check.Internal},
+		"a problem that is not":              {404, problem, `{"code":`, check.NotFound},
+		"a problem of another house":         {503, problem, `{"title":"down"}`, check.Unavailable},
 	} {
 		got, err := of(t, get, "").Answer(test.status, test.header, []byte(test.body))
 		if err != nil || got.GetAnswer().GetCode() != string(test.want) {
@@ -191,7 +193,7 @@ func TestSlotsMergeIntoOneExecution(t *testing.T) {
 		t.Fatalf("got %v, %v", response, err)
 	}
 	x := response.GetExecutions()[0]
-	if x.GetId() != 8 || x.GetJobName() != "x" || orrery.State(x.GetState()) != orrery.StateBackoff {
+	if x.GetId() != 8 || x.GetJobName() != "x" || execution.State(x.GetState()) != execution.StateBackoff {
 		t.Errorf("the newest open execution is %v", x)
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -40,8 +40,8 @@ func startBackfill(b *orrerypb.StartBackfillRequest) (Question, error) {
 	}
 	body, err := encodeJSON(api.Backfill{
 		Jobs:          b.GetNames(),
-		From:          orrery.Date(b.GetFromDate()).String(),
-		To:            orrery.Date(b.GetToDate()).String(),
+		From:          schedule.Date(b.GetFromDate()).String(),
+		To:            schedule.Date(b.GetToDate()).String(),
 		Parallel:      int(b.GetParallel()),
 		LatestFirst:   b.GetLatestFirst(),
 		StopOnFailure: b.GetStopOnFailure(),

@@ -15,7 +15,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // Position is a position in a text. Line and Column count from 1, Column in characters; 0 is unknown.
@@ -57,7 +57,7 @@ func (e *Error) Error() string {
 }
 
 // Unwrap returns an error with code invalid.
-func (e *Error) Unwrap() error { return &orrery.Error{Code: orrery.Invalid, Text: e.Text} }
+func (e *Error) Unwrap() error { return &check.Error{Code: check.Invalid, Text: e.Text} }
 
 // In adds the name of a file to an [*Error]. It returns other errors unchanged.
 func In(file string, err error) error {
@@ -65,7 +65,7 @@ func In(file string, err error) error {
 	if !errors.As(err, &e) {
 		return err
 	}
-	return orrery.Invalidf("%s: %s", e.Position.In(file), e.Text)
+	return check.Invalidf("%s: %s", e.Position.In(file), e.Text)
 }
 
 // Decode converts data to UTF-8 with lines that end in "\n", without byte-order marks. It does not modify
@@ -137,7 +137,7 @@ func ReadRaw(from io.Reader, name string, limit int64) ([]byte, error) {
 		return nil, fmt.Errorf("read %s: %w", name, err)
 	}
 	if int64(len(data)) > limit {
-		return nil, orrery.Invalidf("%s: exceeds the maximum of %d bytes", name, limit)
+		return nil, check.Invalidf("%s: exceeds the maximum of %d bytes", name, limit)
 	}
 	return data, nil
 }

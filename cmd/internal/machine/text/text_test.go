@@ -16,10 +16,10 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 )
 
@@ -121,9 +121,9 @@ func TestInvalidTextHasAPosition(t *testing.T) {
 		if err == nil || err.Error() != c.err {
 			t.Errorf("%s: %v\nwant %s", name, err, c.err)
 		}
-		var invalid *orrery.Error
+		var invalid *check.Error
 		_, what, _ := strings.Cut(c.err, ": ")
-		if !errors.As(err, &invalid) || invalid.Code != orrery.Invalid || invalid.Text != what {
+		if !errors.As(err, &invalid) || invalid.Code != check.Invalid || invalid.Text != what {
 			t.Errorf("%s: clients get %v", name, invalid)
 		}
 	}
@@ -144,7 +144,7 @@ func TestFilesAreNamedInErrors(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err := text.ReadFile(path, 10)
-		if err == nil || err.Error() != want || orrery.CodeOf(err) != orrery.Invalid {
+		if err == nil || err.Error() != want || check.CodeOf(err) != check.Invalid {
 			t.Errorf("%q: %v\nwant %s", data, err, want)
 		}
 		if _, err := text.Read(strings.NewReader(data), path, 10); err == nil || err.Error() != want {

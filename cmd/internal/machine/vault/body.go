@@ -1,7 +1,8 @@
 package vault
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -10,11 +11,11 @@ const bodyName = "body:"
 
 // KeepBody returns what to keep of a call or message from which found values were taken. That is nil if every
 // parameter got one. Otherwise from may have a mistake, and a retry reads the body again.
-func (v *Vault) KeepBody(body []byte, params orrery.Params, found int) *orrerypb.Body {
+func (v *Vault) KeepBody(body []byte, params job.Params, found int) *orrerypb.Body {
 	switch {
 	case found == len(params):
 		return nil
-	case len(body) > orrery.MaxKeptBody:
+	case len(body) > job.MaxKeptBody:
 		return &orrerypb.Body{DroppedBytes: uint64(len(body))}
 	}
 	if sealed, err := v.Seal(bodyName, string(body)); err == nil {
@@ -27,16 +28,16 @@ func (v *Vault) KeepBody(body []byte, params orrery.Params, found int) *orrerypb
 func (v *Vault) OpenBody(b *orrerypb.Body) ([]byte, error) {
 	switch {
 	case b == nil:
-		return nil, orrery.Invalidf("its body is not kept")
+		return nil, check.Invalidf("its body is not kept")
 	case b.GetDroppedBytes() > 0:
-		return nil, orrery.Invalidf("its body had %d bytes, and only up to %d are kept",
-			b.GetDroppedBytes(), orrery.MaxKeptBody)
+		return nil, check.Invalidf("its body had %d bytes, and only up to %d are kept",
+			b.GetDroppedBytes(), job.MaxKeptBody)
 	case !b.GetSealed():
 		return b.GetContent(), nil
 	}
 	content, err := v.Open(bodyName, b.GetContent())
 	if err != nil {
-		return nil, orrery.Invalidf("its body was encrypted with another `encrypt` key")
+		return nil, check.Invalidf("its body was encrypted with another `encrypt` key")
 	}
 	return []byte(content), nil
 }

@@ -3,7 +3,7 @@ package vault
 import (
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 func TestResealKeepsTheValueOrTheError(t *testing.T) {
@@ -25,7 +25,7 @@ func TestResealKeepsTheValueOrTheError(t *testing.T) {
 func TestAWorkerHandsOverOnlyWhatItCanOpen(t *testing.T) {
 	cluster := New([]byte("cluster"))
 	worker := New([]byte("worker"))
-	name := orrery.SealedName("pin")
+	name := option.SealedName("pin")
 	own, _ := SealResults(worker.ResultsKey(), map[string]string{"pin": "1"})
 	if value, err := cluster.Open(name, worker.ResealResult(cluster, own["pin"])); value != "1" {
 		t.Errorf("%q, %v", value, err)

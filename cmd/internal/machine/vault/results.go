@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // A supervisor does not have the cluster's key, but writes results to its journal. So it seals the secret ones for a
@@ -51,7 +51,7 @@ func SealResults(key []byte, values map[string]string) (map[string][]byte, error
 func (v *Vault) openResult(param string, sealed []byte) (string, error) {
 	value, err := hpke.Open(v.results, hpke.HKDFSHA256(), hpke.AES256GCM(), []byte(resultInfo), sealed[header:])
 	if err != nil {
-		return "", orrery.Invalidf(
+		return "", check.Invalidf(
 			"parameter %s: its result is damaged, or was encrypted with another `encrypt` key: retry with the value",
 			param,
 		)

@@ -11,7 +11,8 @@ import (
 	"crypto/sha256"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // An encrypted value consists of a version byte, an identifier of the key, a random nonce and the
@@ -71,7 +72,7 @@ func (v *Vault) Mark() []byte {
 // Seal encrypts a value. The result differs each time. Without a cluster key, the error has code Invalid.
 func (v *Vault) Seal(name, value string) ([]byte, error) {
 	if v.aead == nil {
-		return nil, orrery.Invalidf("secret %q: the cluster has no encryption key: configure the same `encrypt` on all members (create one with `orrery keygen`)", name)
+		return nil, check.Invalidf("secret %q: the cluster has no encryption key: configure the same `encrypt` on all members (create one with `orrery keygen`)", name)
 	}
 	return v.aead.Seal(v.Mark(), nil, []byte(value), []byte(name)), nil
 }
@@ -79,27 +80,27 @@ func (v *Vault) Seal(name, value string) ([]byte, error) {
 // Open decrypts the value of a secret. Errors have code Invalid, give the reason and never contain the
 // value.
 func (v *Vault) Open(name string, sealed []byte) (string, error) {
-	switch param, isParam := strings.CutPrefix(name, orrery.SealedName("")); {
+	switch param, isParam := strings.CutPrefix(name, option.SealedName("")); {
 	case v.aead == nil:
-		return "", orrery.Invalidf("secret %q: this member has no encryption key: configure the cluster's `encrypt`",
+		return "", check.Invalidf("secret %q: this member has no encryption key: configure the cluster's `encrypt`",
 			name)
 	case len(sealed) > 0 && sealed[0] == formatFailure:
-		return "", orrery.Invalidf("%s", sealed[1:])
+		return "", check.Invalidf("%s", sealed[1:])
 	case len(sealed) >= header && sealed[0] == formatResult && isParam:
 		return v.openResult(param, sealed)
 	case len(sealed) < header || sealed[0] != formatVersion:
-		return "", orrery.Invalidf("secret %q: this release does not know its format: upgrade this member or set it again with `orrery secret set %s`", name, name)
+		return "", check.Invalidf("secret %q: this release does not know its format: upgrade this member or set it again with `orrery secret set %s`", name, name)
 	case !bytes.Equal(sealed[1:header], v.keyID) && isParam:
-		return "", orrery.Invalidf("parameter %q: it was encrypted with another `encrypt` key: retry with `-p %[1]s`", param)
+		return "", check.Invalidf("parameter %q: it was encrypted with another `encrypt` key: retry with `-p %[1]s`", param)
 	case !bytes.Equal(sealed[1:header], v.keyID):
-		return "", orrery.Invalidf(
+		return "", check.Invalidf(
 			"secret %q: it was encrypted with another `encrypt` key: set it again with `orrery secret set %s`",
 			name, name,
 		)
 	}
 	value, err := v.aead.Open(nil, nil, sealed[header:], []byte(name))
 	if err != nil {
-		return "", orrery.Invalidf("secret %q: the stored value is damaged or belongs to another secret: set it again with `orrery secret set %s`", name, name)
+		return "", check.Invalidf("secret %q: the stored value is damaged or belongs to another secret: set it again with `orrery secret set %s`", name, name)
 	}
 	return string(value), nil
 }

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 var key = bytes.Repeat([]byte{7}, 32)
@@ -63,11 +63,11 @@ func TestOpenErrors(t *testing.T) {
 	} {
 		got, err := test.vault.Open(test.name, test.sealed)
 		if err == nil || !strings.Contains(err.Error(), test.want) ||
-			orrery.CodeOf(err) != orrery.Invalid || got != "" {
+			check.CodeOf(err) != check.Invalid || got != "" {
 			t.Errorf("%s: got %q, %v, want %q", name, got, err, test.want)
 		}
 	}
-	if _, err := vault.New(nil).Seal("db", "x"); orrery.CodeOf(err) != orrery.Invalid {
+	if _, err := vault.New(nil).Seal("db", "x"); check.CodeOf(err) != check.Invalid {
 		t.Errorf("sealed without a key: %v", err)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // Host is the usual directory of time zone data.
@@ -25,14 +25,14 @@ const (
 
 // UseNewer uses the data in dir if its release is newer than the current one, and reports whether it did. It ignores
 // a directory that is missing or does not name its release. It must be called once, before anything else: see
-// [orrery.UseZones].
+// [schedule.UseZones].
 func UseNewer(dir string) (taken bool, err error) {
-	if release := Release(dir); release <= orrery.ZoneRelease() {
+	if release := Release(dir); release <= schedule.ZoneRelease() {
 		return false, nil
 	}
 	archive, err := pack(dir, zip.Store) // compressing would take longer than most commands
 	if err == nil {
-		err = orrery.UseZones(string(archive))
+		err = schedule.UseZones(string(archive))
 	}
 	if err != nil {
 		return false, fmt.Errorf("the newer time zone data in %s cannot be used: %w", dir, err)
@@ -59,7 +59,7 @@ func Release(dir string) string {
 // greater than any release.
 var isRelease = regexp.MustCompile(`^[0-9]{4}[a-z]`)
 
-// Pack creates the archive for [orrery.UseZones] from a directory of compiled zones. It is deterministic.
+// Pack creates the archive for [schedule.UseZones] from a directory of compiled zones. It is deterministic.
 func Pack(dir string) ([]byte, error) { return pack(dir, zip.Deflate) }
 
 func pack(dir string, method uint16) ([]byte, error) {

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // TestNewerZonesOfTheHostAreUsed uses a directory laid out as distributions do. As in the program, it must run before
@@ -30,7 +30,7 @@ func TestNewerZonesOfTheHostAreUsed(t *testing.T) {
 		}
 		return dir
 	}
-	own := orrery.ZoneRelease()
+	own := schedule.ZoneRelease()
 	for name, c := range map[string]struct {
 		dir           string
 		taken, failed bool
@@ -48,8 +48,11 @@ func TestNewerZonesOfTheHostAreUsed(t *testing.T) {
 			failed: true,
 		},
 	} {
-		if taken, err := UseNewer(c.dir); taken != c.taken || (err != nil) != c.failed || orrery.ZoneRelease() != own {
-			t.Errorf("%s: taken %v, error %v, release %s", name, taken, err, orrery.ZoneRelease())
+		if taken, err := UseNewer(
+			c.dir,
+		); taken != c.taken || (err != nil) != c.failed ||
+			schedule.ZoneRelease() != own {
+			t.Errorf("%s: taken %v, error %v, release %s", name, taken, err, schedule.ZoneRelease())
 		}
 	}
 	newer := host(map[string]string{
@@ -58,12 +61,12 @@ func TestNewerZonesOfTheHostAreUsed(t *testing.T) {
 		"right/Europe/Berlin": string(berlin),
 		"zone.tab":            "no zone",
 	})
-	if taken, err := UseNewer(newer); !taken || err != nil || orrery.ZoneRelease() != "2999b" {
-		t.Fatalf("taken %v, error %v, release %s", taken, err, orrery.ZoneRelease())
+	if taken, err := UseNewer(newer); !taken || err != nil || schedule.ZoneRelease() != "2999b" {
+		t.Fatalf("taken %v, error %v, release %s", taken, err, schedule.ZoneRelease())
 	}
 	// Zones that the host lacks come from the embedded data.
 	for name, want := range map[string]int{"Europe/Berlin": 7, "Asia/Tokyo": 9} {
-		zone, err := orrery.LoadZone(name)
+		zone, err := schedule.LoadZone(name)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -71,7 +74,7 @@ func TestNewerZonesOfTheHostAreUsed(t *testing.T) {
 			t.Errorf("%s is %d s ahead, want %d hours", name, offset, want)
 		}
 	}
-	if _, err := orrery.LoadZone("right/Europe/Berlin"); err == nil {
+	if _, err := schedule.LoadZone("right/Europe/Berlin"); err == nil {
 		t.Error("a zone with leap seconds is taken for one")
 	}
 }

@@ -8,8 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim"
@@ -267,7 +268,7 @@ func (a *assigned) reportedBy(item *orrerypb.FinishItem) bool {
 // while their member was not recorded are taken from the log.
 func (r *Run) allProcesses(h *promise.History) (all []promise.Process) {
 	log, removed := readAttempts(h), h.Removals()
-	newest := orrery.Fence(h.Opening.Meta.GetLastFence())
+	newest := execution.Fence(h.Opening.Meta.GetLastFence())
 	for fence := range log {
 		newest = max(newest, fence)
 	}
@@ -323,8 +324,8 @@ func (r *Run) end() (last time.Duration) {
 	return last
 }
 
-func readAttempts(h *promise.History) map[orrery.Fence]*assigned {
-	log, dates := map[orrery.Fence]*assigned{}, map[uint64]int32{}
+func readAttempts(h *promise.History) map[execution.Fence]*assigned {
+	log, dates := map[execution.Fence]*assigned{}, map[uint64]int32{}
 	for i := range h.Commits {
 		c := &h.Commits[i]
 		for _, e := range c.Events {
@@ -332,7 +333,7 @@ func readAttempts(h *promise.History) map[orrery.Fence]*assigned {
 				dates[e.GetExecution()] = e.GetDate()
 			}
 			if e.GetKind() == store.EventAttemptAssigned && e.GetExecution() > h.Opening.Meta.GetLastExecution() {
-				log[orrery.Fence(e.GetAttempt().GetFence())] = &assigned{
+				log[execution.Fence(e.GetAttempt().GetFence())] = &assigned{
 					date:  dates[e.GetExecution()],
 					event: e,
 					from:  c.At,
@@ -342,7 +343,7 @@ func readAttempts(h *promise.History) map[orrery.Fence]*assigned {
 		}
 		for _, command := range c.Entry.GetCommands() {
 			for _, item := range command.GetFinish().GetItems() {
-				if a := log[orrery.Fence(item.GetAttempt().GetFence())]; a != nil && a.to < 0 && a.reportedBy(item) {
+				if a := log[execution.Fence(item.GetAttempt().GetFence())]; a != nil && a.to < 0 && a.reportedBy(item) {
 					a.to = c.At
 					a.result = item.GetResult()
 					a.refused = item.GetRefused()
@@ -354,11 +355,11 @@ func readAttempts(h *promise.History) map[orrery.Fence]*assigned {
 }
 
 // reported returns a process that appears only in the log.
-func (r *Run) reported(fence orrery.Fence, a *assigned) promise.Process {
+func (r *Run) reported(fence execution.Fence, a *assigned) promise.Process {
 	id, _ := wire.ToAttempt(a.event.GetAttempt())
 	p := process{Process: promise.Process{
 		Member: a.event.GetMember(), Incarnation: a.event.GetIncarnation(), Attempt: id, Fence: fence,
-		Job: a.event.GetJob(), UID: orrery.UID(a.event.GetUid()),
+		Job: a.event.GetJob(), UID: job.UID(a.event.GetUid()),
 	}}
 	p.ordered(cmp.Or(r.orders[uint64(fence)], &orrerypb.RunAttempt{Date: a.date, Cause: a.event.GetCause()}))
 	p.end(r, wire.ToResult(a.result))
@@ -372,7 +373,7 @@ const usualSkew = 100 * time.Millisecond
 // alignClocks shifts each member's processes to the log's clock. An attempt starts after its assignment and ends
 // before its report, which bounds the clock offset from both sides. Remaining errors below usualSkew are corrected,
 // so that only larger ones count as violations.
-func (r *Run) alignClocks(all []promise.Process, log map[orrery.Fence]*assigned) {
+func (r *Run) alignClocks(all []promise.Process, log map[execution.Fence]*assigned) {
 	type bounds struct{ low, high time.Duration }
 	ahead := map[string]*bounds{}
 	for i := range all {

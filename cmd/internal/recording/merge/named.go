@@ -5,7 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -60,7 +62,7 @@ func (w *writer) definition(named *orrerypb.Named) definition {
 	}
 	p := wire.ToPause(named)
 	if d.Kind == scenario.KindPause {
-		like := orrery.Job{Days: p.Days, Tags: p.Members}
+		like := job.Job{Days: p.Days, Tags: p.Members}
 		d.Days = script.JobLike(like, w.history.Config, w.s.Starts).Days
 		d.Cron = p.Schedule
 		d.For = p.For
@@ -68,7 +70,7 @@ func (w *writer) definition(named *orrerypb.Named) definition {
 		d.Jobs = slices.Clone(p.Jobs)
 		d.Scope = p.Scope
 		d.Members = places(like)
-		if p.Missed != orrery.MissedDefault {
+		if p.Missed != pause.MissedDefault {
 			d.Missed = scenario.Misfire(p.Missed.String())
 		}
 		if p.Schedule == "" && !p.Resumed.IsZero() && (p.Until.IsZero() || p.Resumed.Before(p.Until)) {
@@ -87,7 +89,7 @@ func aliasDays(days *scenario.Days, names aliases) {
 	for _, list := range []*[]string{&days.Only, &days.Except} {
 		*list = slices.Clone(*list)
 		for i, entry := range *list {
-			if (orrery.Days{Only: []string{entry}}).Calendars() != nil {
+			if (schedule.Days{Only: []string{entry}}).Calendars() != nil {
 				(*list)[i] = names.of(entry)
 			}
 		}

@@ -12,9 +12,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -243,7 +246,7 @@ func (m *member) awaitsLink(as actors.Member) bool {
 	if as.Remote.IsZero() {
 		return false
 	}
-	m.Remote = &promise.Remote{Scope: strings.TrimPrefix(as.Remote.Scope, orrery.AllScopes), Tags: as.Remote.Tags}
+	m.Remote = &promise.Remote{Scope: strings.TrimPrefix(as.Remote.Scope, access.AllScopes), Tags: as.Remote.Tags}
 	return as.Incarnation == 0
 }
 
@@ -289,7 +292,7 @@ func (r *Run) committed(l *Life, at time.Duration, c store.Committed) (isNew boo
 // processKey identifies a process: its supervisor starts a fence only once.
 type processKey struct {
 	member string
-	fence  orrery.Fence
+	fence  execution.Fence
 }
 
 func (r *Run) attemptBegun(l *Life, at, jumped time.Duration, e actors.AttemptBegun) {
@@ -299,7 +302,7 @@ func (r *Run) attemptBegun(l *Life, at, jumped time.Duration, e actors.AttemptBe
 	order := r.orders[uint64(e.Fence)]
 	p := &process{life: l, jumped: jumped, Process: promise.Process{
 		Member: l.Member, Incarnation: l.Incarnation, Attempt: e.Attempt, Fence: e.Fence, Job: e.Job,
-		UID: orrery.UID(order.GetUid()), Started: at, Ended: -1,
+		UID: job.UID(order.GetUid()), Started: at, Ended: -1,
 	}}
 	p.ordered(order)
 	r.processes[processKey{l.Member, e.Fence}] = p
@@ -308,8 +311,8 @@ func (r *Run) attemptBegun(l *Life, at, jumped time.Duration, e actors.AttemptBe
 
 // ordered adds the details of a process from its RunAttempt, which is nil if no recording has it.
 func (p *process) ordered(order *orrerypb.RunAttempt) {
-	p.Exclusive, p.Date = order.GetExclusive(), orrery.Date(order.GetDate())
-	p.Cause = orrery.CauseKind(order.GetCause())
+	p.Exclusive, p.Date = order.GetExclusive(), schedule.Date(order.GetDate())
+	p.Cause = execution.CauseKind(order.GetCause())
 	p.Params = order.GetParams().GetPlain()
 }
 
@@ -335,7 +338,7 @@ func (p *process) within(from, to time.Duration) {
 }
 
 // end sets a process's result and takes its times from the result.
-func (p *process) end(r *Run, result orrery.Result) {
+func (p *process) end(r *Run, result execution.Result) {
 	p.Result = result
 	if !result.Started.IsZero() {
 		p.Started = r.since(result.Started) - p.jumped

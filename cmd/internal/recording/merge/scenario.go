@@ -9,7 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -129,7 +131,7 @@ func (w *writer) cluster() {
 			w.s.Slots = append(w.s.Slots, scenario.Slots{Member: name, N: m.Slots, Default: m.HasSpare})
 		}
 	}
-	usual, c := orrery.ClusterConfig{}.WithDefaults(), w.history.Config.WithDefaults()
+	usual, c := job.ClusterConfig{}.WithDefaults(), w.history.Config.WithDefaults()
 	set := func(to *time.Duration, value, usual time.Duration) {
 		if value != usual {
 			*to = value
@@ -182,13 +184,13 @@ func (w *writer) observe() {
 		}
 		b.takes = scenario.Range{Lo: min(b.takes.Lo, took), Hi: max(b.takes.Hi, took)}
 		b.ended++
-		if !p.Result.Succeeded && p.Result.Reason == orrery.ReasonExit {
+		if !p.Result.Succeeded && p.Result.Reason == execution.ReasonExit {
 			b.failed++
 		}
 	}
 }
 
-func (w *writer) job(def orrery.Job) scenario.Job {
+func (w *writer) job(def job.Job) scenario.Job {
 	j := script.JobLike(def, w.history.Config, w.s.Starts)
 	j.On = places(def)
 	if b := w.seen[def.Name]; b != nil {
@@ -260,7 +262,7 @@ func (w *writer) commit(c *promise.Commit) {
 }
 
 // put adds a job, or the step that writes it.
-func (w *writer) put(c *promise.Commit, step scenario.Step, def orrery.Job) {
+func (w *writer) put(c *promise.Commit, step scenario.Step, def job.Job) {
 	if !w.jobs[def.Name] && len(w.history.Opening.Jobs) == 0 && c.At < w.history.Opening.At+setUp {
 		w.s.Jobs = append(w.s.Jobs, w.job(def))
 	} else {
@@ -473,9 +475,9 @@ func (s aliases) renamed(jobs []string) (list []string) {
 
 // places returns where a job runs. The text after a tag's last colon is a member count if the cluster reads it as
 // one. Otherwise it is part of the value, such as the port of an address.
-func places(def orrery.Job) (on []scenario.Place) {
+func places(def job.Job) (on []scenario.Place) {
 	for key, value := range def.Tags {
-		count := orrery.Placement{Tags: map[string]string{"": value}}.Count()
+		count := placement.Placement{Tags: map[string]string{"": value}}.Count()
 		if one, isCount := strings.CutSuffix(strings.ReplaceAll(value, " ", ""), ":"+strconv.Itoa(count)); isCount {
 			on = append(on, scenario.Place{Key: key, Value: one, Count: count})
 		} else {

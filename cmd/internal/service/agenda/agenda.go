@@ -8,8 +8,8 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -19,17 +19,17 @@ import (
 // many schedules keeps a processor busy.
 type Agenda struct {
 	lock      *semaphore.Weighted
-	cfg       orrery.ClusterConfig
-	schedules map[orrery.ScheduleSpec]*sharedSchedule // by spec; in place of a name it has what ~ draws for it
-	draws     map[orrery.ScheduleSpec]schedule.Draws  // by spec without a name
-	answers   []cachedUpcoming                        // latest last
+	cfg       job.ClusterConfig
+	schedules map[schedule.Spec]*sharedSchedule // by spec; in place of a name it has what ~ draws for it
+	draws     map[schedule.Spec]schedule.Draws  // by spec without a name
+	answers   []cachedUpcoming                  // latest last
 	seed      maphash.Seed
 }
 
 // sharedSchedule is the schedule of all jobs with the same due times.
 type sharedSchedule struct {
-	spec     orrery.ScheduleSpec // that of one of them
-	schedule *orrery.Schedule    // nil: never due
+	spec     schedule.Spec      // that of one of them
+	schedule *schedule.Schedule // nil: never due
 }
 
 // maxCachedSchedules exceeds the seconds of a day, and bounds the cache to some tens of megabytes.
@@ -43,8 +43,8 @@ func New() *Agenda {
 }
 
 func (a *Agenda) forgetSchedules() {
-	a.schedules = map[orrery.ScheduleSpec]*sharedSchedule{}
-	a.draws = map[orrery.ScheduleSpec]schedule.Draws{}
+	a.schedules = map[schedule.Spec]*sharedSchedule{}
+	a.draws = map[schedule.Spec]schedule.Draws{}
 }
 
 // acquire locks the agenda. Unless it fails, the caller must release a.lock.
@@ -61,7 +61,7 @@ func (a *Agenda) acquire(c *gateway.Client, k gateway.Catalog) error {
 }
 
 // scheduleOf returns the schedule of a stored job.
-func (a *Agenda) scheduleOf(job orrery.Job, record *orrerypb.JobRecord) *sharedSchedule {
+func (a *Agenda) scheduleOf(job job.Job, record *orrerypb.JobRecord) *sharedSchedule {
 	if len(a.schedules) == maxCachedSchedules {
 		a.forgetSchedules()
 	}
@@ -75,7 +75,7 @@ func (a *Agenda) scheduleOf(job orrery.Job, record *orrerypb.JobRecord) *sharedS
 		key.Name = string(a.draws[key].Append(nil, spec.Name))
 	}
 	if a.schedules[key] == nil {
-		parsed, _ := orrery.ParseSchedule(spec) // a schedule made invalid by new time zone data is never due
+		parsed, _ := schedule.Parse(spec) // a schedule made invalid by new time zone data is never due
 		a.schedules[key] = &sharedSchedule{spec, parsed}
 	}
 	return a.schedules[key]
@@ -96,15 +96,15 @@ type timing struct {
 	*sharedSchedule
 	scope     string
 	calendars []string
-	policy    orrery.MisfirePolicy
+	policy    schedule.MisfirePolicy
 }
 
 // Jobs returns the jobs that calendars and pauses can affect, by name. Jobs with equal schedules share them.
 func (a *Agenda) Jobs(c *gateway.Client, k gateway.Catalog) ([]Job, error) {
 	type alike struct {
-		schedule *orrery.Schedule
+		schedule *schedule.Schedule
 		scope    string
-		policy   orrery.MisfirePolicy
+		policy   schedule.MisfirePolicy
 	}
 	own := New() // a million jobs take seconds, for which other requests must not wait
 	own.cfg = k.WholeConfig

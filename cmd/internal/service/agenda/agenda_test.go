@@ -11,10 +11,11 @@ import (
 	diff "github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -33,7 +34,7 @@ func TestUpcomingMatchesNaiveCount(t *testing.T) {
 		}
 		var all []jobGroup
 		for i, text := range rapid.SliceOfN(rapid.SampledFrom(schedules), 0, 12).Draw(t, "schedules") {
-			schedule, err := orrery.ParseSchedule(orrery.ScheduleSpec{
+			schedule, err := schedule.Parse(schedule.Spec{
 				Text:   text,
 				Zone:   "UTC",
 				Anchor: begin.UnixNano(),
@@ -123,7 +124,7 @@ func byHand(p period, all []jobGroup) api.Upcoming {
 func TestCacheOfSchedulesIsBounded(t *testing.T) {
 	a := New()
 	for i := range maxCachedSchedules + 1 {
-		a.scheduleOf(orrery.Job{Schedule: "@every 1h"}, &orrerypb.JobRecord{CreatedNs: int64(i+1) * int64(time.Second)})
+		a.scheduleOf(job.Job{Schedule: "@every 1h"}, &orrerypb.JobRecord{CreatedNs: int64(i+1) * int64(time.Second)})
 	}
 	if len(a.schedules) != 1 {
 		t.Errorf("%d schedules are cached, want only the latest", len(a.schedules))

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -15,14 +15,14 @@ import (
 // A catch-up is skipped if a person has run its date since it was due. The job's state has those runs that have ended.
 
 // maxOpenByHand bounds the open executions of one job that are examined. It covers the largest backfill.
-const maxOpenByHand = orrery.MaxFires
+const maxOpenByHand = schedule.MaxFires
 
 // openByHand returns the open executions with which people are doing the job's regular work since its head was due.
 func (j Job) openByHand(c *gateway.Client) (found []*orrerypb.SuccessByHand, _ error) {
 	open, _, err := c.FirstExecutions(&orrerypb.ListExecutionsRequest{
 		Job: j.name, Open: true, FromNs: wire.Nanos(j.head), Ascending: true, Limit: maxOpenByHand,
 	})
-	if orrery.CodeOf(err) == orrery.NotFound { // the job was deleted just now
+	if check.CodeOf(err) == check.NotFound { // the job was deleted just now
 		return nil, nil
 	}
 	for _, x := range open {

@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -38,19 +39,19 @@ func Chain(c *gateway.Client, name string) (api.Chain, error) {
 		shown[j.Name] = true
 	}
 	for _, v := range jobs {
-		job := v.GetRecord().GetJob()
-		for i, need := range slices.Concat(job.GetNeeds(), job.GetWaitFor()) {
+		j := v.GetRecord().GetJob()
+		for i, need := range slices.Concat(j.GetNeeds(), j.GetWaitFor()) {
 			if shown[need.GetJob()] {
 				chain.Edges = append(chain.Edges, api.ChainEdge{
 					From:  need.GetJob(),
-					To:    job.GetName(),
-					On:    orrery.NeedOn(need.GetOn()).String(),
-					Waits: i >= len(job.GetNeeds()),
+					To:    j.GetName(),
+					On:    job.NeedOn(need.GetOn()).String(),
+					Waits: i >= len(j.GetNeeds()),
 				})
 			}
 		}
-		if join := orrery.Join(job.GetJoin()); join == orrery.JoinAny && len(job.GetNeeds()) > 1 {
-			chain.Join[job.GetName()] = join.String()
+		if join := job.Join(j.GetJoin()); join == job.JoinAny && len(j.GetNeeds()) > 1 {
+			chain.Join[j.GetName()] = join.String()
 		}
 	}
 	forecasts, err := c.Forecasts(name)
@@ -78,7 +79,7 @@ func addForecast(chain *api.Chain, f *orrerypb.Forecast) {
 		Late:     f.GetLate(),
 		Path:     api.NotNull(f.GetPath()),
 		Unknown:  f.GetUnmeasured(),
-		Date:     orrery.Date(f.GetDate()).String(),
+		Date:     schedule.Date(f.GetDate()).String(),
 	}
 	if f.GetLate() {
 		chain.Finish.Culprit = cmp.Or(f.GetPath()...)

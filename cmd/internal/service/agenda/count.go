@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 const (
@@ -58,7 +58,7 @@ func countDue(ctx context.Context, p period, all []jobGroup) (api.Upcoming, erro
 	first, step := p.from.Unix()/60, int(p.step/time.Minute)
 	minutes := make([]int, int(p.to.Sub(p.from)/time.Minute))
 	buckets := make([]bucket, (len(minutes)+step-1)/step)
-	var due []orrery.DueMinute
+	var due []schedule.DueMinute
 	counted, names := 0, cmp.Or(p.names, defaultBucketNames)
 	for jobs, group := range all {
 		if ctx.Err() != nil {
@@ -118,7 +118,7 @@ func busiest(p period, minutes []int, total int, all []jobGroup) []api.Due {
 		top = top[:min(len(top), maxBusiest)]
 	}
 	found := make([]api.Due, len(top))
-	var due []orrery.DueMinute
+	var due []schedule.DueMinute
 	for i, at := range top {
 		var b bucket
 		from := p.from.Add(time.Duration(at) * time.Minute)
@@ -157,7 +157,7 @@ func freeSpans(p period, minutes []int) []api.Span {
 const frequentFor = 6 * time.Hour
 
 // frequent reports whether a schedule is due at least once an hour for frequentFor, soon after from.
-func frequent(s *orrery.Schedule, from time.Time) bool {
+func frequent(s *schedule.Schedule, from time.Time) bool {
 	last := from.Add(-1)
 	for range 3 { // the first stretch may be nearly over, and the second a short day
 		first := s.Next(last)

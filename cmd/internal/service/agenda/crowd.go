@@ -4,10 +4,10 @@ import (
 	"math"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -37,7 +37,7 @@ func (a *Agenda) Crowd(c *gateway.Client, d Draft) (*api.Crowd, error) {
 // jobsByMinute counts the jobs that are due in each of the 3*crowdRadius minutes after from.
 func jobsByMinute(all []jobGroup, from time.Time) []int {
 	counts := make([]int, 3*crowdRadius)
-	var due []orrery.DueMinute
+	var due []schedule.DueMinute
 	for _, group := range all {
 		due = group.minutes(due, from, from.Add(3*crowdRadius*time.Minute))
 		for _, m := range due {

@@ -4,29 +4,31 @@ import (
 	"time"
 	"unicode/utf16"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 )
 
 // Draft is a schedule that has not been saved yet.
 type Draft struct {
 	catalog  gateway.Catalog
-	job      orrery.Job // only the name, the scope and what determines due times
-	created  time.Time  // of the job with that name; now if there is none
-	schedule *orrery.Schedule
+	job      job.Job   // only the name, the scope and what determines due times
+	created  time.Time // of the job with that name; now if there is none
+	schedule *schedule.Schedule
 }
 
 // ParseDraft parses the schedule of a job. Its name may be that of a stored one, or empty. If the schedule is invalid,
 // the error is a [gateway.Refusal] with the position of the mistake.
-func ParseDraft(c *gateway.Client, job orrery.Job) (d Draft, err error) {
+func ParseDraft(c *gateway.Client, job job.Job) (d Draft, err error) {
 	d.catalog, err = c.Catalog()
 	if err != nil {
 		return d, err
 	}
 	if job.Schedule == "" {
-		return d, orrery.Invalidf(`schedule: missing: expected one such as "0 30 2 * * *", @every 90s or @manually`)
+		return d, check.Invalidf(`schedule: missing: expected one such as "0 30 2 * * *", @every 90s or @manually`)
 	}
 	d.job = job
 	d.created = time.Now()
@@ -41,16 +43,16 @@ func ParseDraft(c *gateway.Client, job orrery.Job) (d Draft, err error) {
 	}
 	spec := d.job.ScheduleSpec(d.catalog.Config, d.created)
 	spec.Stored = false
-	d.schedule, err = orrery.ParseSchedule(spec)
+	d.schedule, err = schedule.Parse(spec)
 	if err != nil {
-		return d, &gateway.Refusal{Cause: orrery.Invalidf("%s", err), At: mistakeAt(spec)}
+		return d, &gateway.Refusal{Cause: check.Invalidf("%s", err), At: mistakeAt(spec)}
 	}
 	return d, nil
 }
 
 // mistakeAt returns the position of a mistake in UTF-16 units, as used by JavaScript, or nil if unknown.
-func mistakeAt(spec orrery.ScheduleSpec) *int {
-	at, known := orrery.MistakeAt(spec)
+func mistakeAt(spec schedule.Spec) *int {
+	at, known := schedule.MistakeAt(spec)
 	if !known {
 		return nil
 	}

@@ -7,22 +7,23 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // jobGroup is a group of jobs with the same due times.
 type jobGroup struct {
-	schedule *orrery.Schedule
-	pauses   orrery.Pauses
+	schedule *schedule.Schedule
+	pauses   pause.Pauses
 	size     int
 	names    []string // the first ones, sorted
 }
 
 // minutes returns the group's due times in a period that no pause holds. It reuses buffer.
-func (g jobGroup) minutes(buffer []orrery.DueMinute, from, to time.Time) []orrery.DueMinute {
+func (g jobGroup) minutes(buffer []schedule.DueMinute, from, to time.Time) []schedule.DueMinute {
 	return g.pauses.Unpaused(g.schedule.AppendMinutes(buffer[:0], from, to))
 }
 
@@ -30,7 +31,7 @@ func (g jobGroup) minutes(buffer []orrery.DueMinute, from, to time.Time) []orrer
 type grouping struct {
 	agenda *Agenda
 	from   time.Time
-	pauses orrery.Pauses
+	pauses pause.Pauses
 	names  int // to keep of each group
 
 	groups []jobGroup
@@ -39,13 +40,13 @@ type grouping struct {
 }
 
 type groupKey struct {
-	spec   orrery.ScheduleSpec
+	spec   schedule.Spec
 	pauses string // their names
 }
 
-func (a *Agenda) newGrouping(from time.Time, pauses orrery.Pauses, names int) *grouping {
+func (a *Agenda) newGrouping(from time.Time, pauses pause.Pauses, names int) *grouping {
 	g := &grouping{agenda: a, from: from, names: names, at: map[groupKey]int{}}
-	g.pauses = slices.DeleteFunc(slices.Clone(pauses), func(p *orrery.PausePlan) bool {
+	g.pauses = slices.DeleteFunc(slices.Clone(pauses), func(p *pause.Plan) bool {
 		_, left := p.Window(from)
 		return !left
 	})
@@ -56,7 +57,7 @@ func (a *Agenda) newGrouping(from time.Time, pauses orrery.Pauses, names int) *g
 // groupJobs groups the jobs that a request selects, by their first names. A server does most of that; if it cannot,
 // all jobs are read.
 func (a *Agenda) groupJobs(
-	c *gateway.Client, req *orrerypb.SchedulesRequest, from time.Time, pauses orrery.Pauses,
+	c *gateway.Client, req *orrerypb.SchedulesRequest, from time.Time, pauses pause.Pauses,
 ) (*grouping, error) {
 	g := a.newGrouping(from, pauses, int(req.Names))
 	groups, ok, err := c.Schedules(req)
@@ -85,13 +86,13 @@ func (a *Agenda) groupJobs(
 
 func (g *grouping) add(jobs *orrerypb.ScheduleGroup) {
 	shared := g.agenda.scheduleOf(wire.ToJob(jobs.Example.GetJob()), jobs.Example)
-	spec, schedule := shared.spec, shared.schedule
-	if schedule == nil || schedule.Manual() {
+	spec, s := shared.spec, shared.schedule
+	if s == nil || s.Manual() {
 		return
 	}
 	if strings.HasPrefix(spec.Text, "@every") && !strings.ContainsAny(spec.Text, ";\n") {
 		// Other schedules depend only on the first due time.
-		if first := schedule.Preview(g.from.Add(-1), 1); len(first) == 1 && first[0].Touched == orrery.Untouched {
+		if first := s.Preview(g.from.Add(-1), 1); len(first) == 1 && first[0].Touched == schedule.Untouched {
 			spec.Anchor = first[0].Due.UnixNano()
 			spec.StartsAt = 0
 		}
@@ -102,7 +103,7 @@ func (g *grouping) add(jobs *orrerypb.ScheduleGroup) {
 	if !known {
 		i = len(g.groups)
 		g.at[key] = i
-		g.groups = append(g.groups, jobGroup{schedule: schedule, pauses: pauses})
+		g.groups = append(g.groups, jobGroup{schedule: s, pauses: pauses})
 		maphash.WriteComparable(&g.hash, key)
 	}
 	maphash.WriteComparable(&g.hash, [2]uint64{uint64(i), jobs.Jobs})

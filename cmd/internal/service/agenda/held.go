@@ -6,10 +6,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // maxAffected limits the jobs that a response lists as moved or held.
@@ -17,20 +20,20 @@ const maxAffected = 200
 
 // Held counts what a pause has held so far, or will hold in its next window. Without a name it is the pause of the
 // whole schedule. Unless missed is zero, it replaces that of the pause.
-func (a *Agenda) Held(c *gateway.Client, name string, missed orrery.Missed) (*api.Held, error) {
+func (a *Agenda) Held(c *gateway.Client, name string, missed pause.Missed) (*api.Held, error) {
 	k, err := c.Catalog()
 	if err != nil {
 		return nil, err
 	}
 	now := time.Now()
-	p := orrery.Pause{}
-	w := orrery.PauseWindow{}
+	p := pause.Pause{}
+	w := pause.Window{}
 	holds := k.SchedulePaused
 	if stored := k.Pause(name); stored != nil {
 		p = stored.Pause
 		w, holds = stored.Window(now)
 	} else if name != "" {
-		return nil, orrery.Errorf(orrery.NotFound, "no pause %q", name)
+		return nil, check.Errorf(check.NotFound, "no pause %q", name)
 	}
 	p.Missed = cmp.Or(missed, p.Missed)
 	if w.Contains(now) {
@@ -59,14 +62,14 @@ func (a *Agenda) Held(c *gateway.Client, name string, missed orrery.Missed) (*ap
 // HeldBy counts the due times from from to end that a pause holds, and those that run if it ends then. The other pauses
 // of the catalog have their say: their missed applies where they overlap, and a job that one still holds runs nothing.
 // A pause without a name is that of the whole schedule.
-func HeldBy(ctx context.Context, k gateway.Catalog, jobs []Job, p orrery.Pause, from, end time.Time) *api.Held {
+func HeldBy(ctx context.Context, k gateway.Catalog, jobs []Job, p pause.Pause, from, end time.Time) *api.Held {
 	type alike struct {
-		schedule *orrery.Schedule
-		policy   orrery.MisfirePolicy
+		schedule *schedule.Schedule
+		policy   schedule.MisfirePolicy
 		first    time.Time
 		pauses   string
 	}
-	others := slices.DeleteFunc(slices.Clone(k.Pauses), func(other *orrery.PausePlan) bool {
+	others := slices.DeleteFunc(slices.Clone(k.Pauses), func(other *pause.Plan) bool {
 		w, left := other.Window(from)
 		return other.Name == p.Name || !left || w.From.After(end)
 	})
@@ -120,7 +123,7 @@ func HeldBy(ctx context.Context, k gateway.Catalog, jobs []Job, p orrery.Pause, 
 }
 
 // firstHeld returns the first due time that a window may hold. It takes over those of another pause that ends in it.
-func (j Job) firstHeld(others orrery.Pauses, from, end time.Time) time.Time {
+func (j Job) firstHeld(others pause.Pauses, from, end time.Time) time.Time {
 	before, paused := others.At(j.head)
 	takesOver := paused && before.Contains(from) && !before.Contains(end)
 	if takesOver || j.head.After(from) {
@@ -131,21 +134,21 @@ func (j Job) firstHeld(others orrery.Pauses, from, end time.Time) time.Time {
 
 // endingAt returns one window of a pause, as the scheduler will see it once it has ended. The pause of the schedule
 // leaves one only if it is resumed with a choice of what to run.
-func endingAt(p orrery.Pause, from, end time.Time) orrery.Pauses {
+func endingAt(p pause.Pause, from, end time.Time) pause.Pauses {
 	if p.Name == "" && p.Missed == 0 {
 		return nil
 	}
 	// It has no schedule.
-	window, _ := orrery.ParsePause(orrery.Pause{
+	window, _ := pause.Parse(pause.Pause{
 		Name:   cmp.Or(p.Name, "schedule"),
 		From:   from,
 		Until:  end,
 		Missed: p.Missed,
-	}, orrery.ClusterConfig{})
-	return orrery.Pauses{window}
+	}, job.ClusterConfig{})
+	return pause.Pauses{window}
 }
 
-func namesOf(pauses orrery.Pauses) (names string) {
+func namesOf(pauses pause.Pauses) (names string) {
 	for _, p := range pauses {
 		names += p.Name + " "
 	}
@@ -153,6 +156,6 @@ func namesOf(pauses orrery.Pauses) (names string) {
 }
 
 // CoversAny reports whether a pause covers one of the jobs.
-func CoversAny(p orrery.Pause, jobs []Job) bool {
+func CoversAny(p pause.Pause, jobs []Job) bool {
 	return slices.ContainsFunc(jobs, func(j Job) bool { return p.CoversJob(j.name, j.scope) })
 }

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // A pause holds due times, but those that are older than their job's misfire_window at its end are dropped. With a
@@ -17,12 +19,12 @@ const (
 )
 
 // PauseWarnings names each repeating pause that will drop a run of a job as too old.
-func PauseWarnings(k gateway.Catalog, job orrery.Job) (all []string) {
+func PauseWarnings(k gateway.Catalog, job job.Job) (all []string) {
 	for _, p := range k.Pauses.OfJob(job.Name, job.Scope()) {
 		if p.Schedule == "" {
 			continue
 		}
-		s, err := orrery.ParseSchedule(job.ScheduleSpec(k.Config, time.Now()))
+		s, err := schedule.Parse(job.ScheduleSpec(k.Config, time.Now()))
 		if err != nil {
 			return nil // validation reports it
 		}
@@ -38,14 +40,14 @@ func PauseWarnings(k gateway.Catalog, job orrery.Job) (all []string) {
 }
 
 // LossWarnings names the first jobs of which a repeating pause will drop a run as too old.
-func LossWarnings(jobs []Job, pause orrery.Pause, cfg orrery.ClusterConfig) (all []string) {
-	p, err := orrery.ParsePause(pause, cfg)
+func LossWarnings(jobs []Job, def pause.Pause, cfg job.ClusterConfig) (all []string) {
+	p, err := pause.Parse(def, cfg)
 	if err != nil || p.Schedule == "" {
 		return nil
 	}
 	type alike struct {
-		schedule *orrery.Schedule
-		policy   orrery.MisfirePolicy
+		schedule *schedule.Schedule
+		policy   schedule.MisfirePolicy
 	}
 	safe := map[alike]bool{}
 	for _, j := range jobs {
@@ -70,7 +72,7 @@ func LossWarnings(jobs []Job, pause orrery.Pause, cfg orrery.ClusterConfig) (all
 const minutes = "Mon 2006-01-02 15:04"
 
 // firstLoss returns the first due time in the first window of a pause that drops a run as too old, or zero.
-func firstLoss(p *orrery.PausePlan, s *orrery.Schedule, policy orrery.MisfirePolicy) time.Time {
+func firstLoss(p *pause.Plan, s *schedule.Schedule, policy schedule.MisfirePolicy) time.Time {
 	at := time.Now()
 	for i := 0; i < windowsSearched && p.For > policy.Window; i++ {
 		w, left := p.Window(at)
@@ -80,7 +82,7 @@ func firstLoss(p *orrery.PausePlan, s *orrery.Schedule, policy orrery.MisfirePol
 		}
 		at = due
 		if due.Before(w.Until) {
-			if _, _, lost := (orrery.Pauses{p}).Owed(s, policy, due, w.Until); lost > 0 {
+			if _, _, lost := (pause.Pauses{p}).Owed(s, policy, due, w.Until); lost > 0 {
 				return due
 			}
 			at = w.Until

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // maxCompared is the number of different schedules that are compared over a whole year, which takes about a second.
@@ -16,9 +16,9 @@ const maxCompared = 2000
 // Moves returns the first due time of each job that differs with other calendars, earliest first, and the number of
 // such jobs. Only the users of one calendar count.
 func Moves(
-	ctx context.Context, jobs []Job, calendar string, calendars *orrery.Calendars,
+	ctx context.Context, jobs []Job, calendar string, calendars *schedule.Calendars,
 ) (all []api.DueMove, total int) {
-	now, known := time.Now(), map[*orrery.Schedule]api.DueMove{}
+	now, known := time.Now(), map[*schedule.Schedule]api.DueMove{}
 	for _, j := range jobs {
 		if !slices.Contains(j.calendars, calendar) || ctx.Err() != nil {
 			continue
@@ -30,7 +30,7 @@ func Moves(
 			if len(known) >= maxCompared {
 				end = now.AddDate(0, 0, 7)
 			}
-			if after, err := orrery.ParseSchedule(spec); err == nil {
+			if after, err := schedule.Parse(spec); err == nil {
 				move = firstMove(j.schedule, after, now, end)
 			}
 			known[j.schedule] = move
@@ -46,7 +46,7 @@ func Moves(
 
 // firstMove returns the first difference between two schedules from now to end, or the zero value. They differ only in
 // their days, so it compares one due time a day.
-func firstMove(before, after *orrery.Schedule, now, end time.Time) (move api.DueMove) {
+func firstMove(before, after *schedule.Schedule, now, end time.Time) (move api.DueMove) {
 	if last := after.Prev(now); last.After(before.Prev(now)) {
 		move.Past = last
 		move.Before = before.Next(now)
@@ -63,7 +63,7 @@ func firstMove(before, after *orrery.Schedule, now, end time.Time) (move api.Due
 			}
 			return move
 		}
-		at = (orrery.DateOf(was, before.Zone()) + 1).Start(before.Zone()).Add(-1)
+		at = (schedule.DateOf(was, before.Zone()) + 1).Start(before.Zone()).Add(-1)
 	}
 	return move
 }

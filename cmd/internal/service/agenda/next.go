@@ -5,9 +5,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -55,7 +58,7 @@ func Next(c *gateway.Client, name string, count int) ([]api.Occurrence, error) {
 }
 
 // Occurrences returns the next due times of a schedule, with notes about those that a calendar moved.
-func Occurrences(s *orrery.Schedule, after time.Time, count int) []api.Occurrence {
+func Occurrences(s *schedule.Schedule, after time.Time, count int) []api.Occurrence {
 	dues := []api.Occurrence{}
 	for _, o := range s.Preview(after, count) {
 		dues = append(dues, api.Occurrence{
@@ -69,7 +72,7 @@ func Occurrences(s *orrery.Schedule, after time.Time, count int) []api.Occurrenc
 }
 
 // OccurrencesOf is Occurrences with notes about the job's pauses.
-func OccurrencesOf(job orrery.Job, s *orrery.Schedule, all orrery.Pauses, after time.Time, count int) []api.Occurrence {
+func OccurrencesOf(job job.Job, s *schedule.Schedule, all pause.Pauses, after time.Time, count int) []api.Occurrence {
 	dues, pauses := Occurrences(s, after, count), all.OfJob(job.Name, job.Scope())
 	for i, o := range dues {
 		addNote(&dues[i], pauseNote(pauses, o.Due.In(s.Zone())))
@@ -105,9 +108,9 @@ func addNote(o *api.Occurrence, note []api.Piece) {
 	o.Notes = append(o.Notes, text)
 }
 
-func pauseNote(pauses orrery.Pauses, due time.Time) []api.Piece {
+func pauseNote(pauses pause.Pauses, due time.Time) []api.Piece {
 	for _, p := range pauses {
-		if w, ok := p.Window(due); ok && w.Contains(due) && p.Missed == orrery.MissedSkip {
+		if w, ok := p.Window(due); ok && w.Contains(due) && p.Missed == pause.MissedSkip {
 			return plainNote("skipped (" + p.Name + ")")
 		}
 	}
@@ -132,11 +135,11 @@ func clockTime(t, due time.Time) api.Piece {
 }
 
 // waitNote names the jobs of wait_for that have not yet ended as required on a date.
-func waitNote(job orrery.Job, awaited []*orrerypb.JobView, date orrery.Date) string {
+func waitNote(job job.Job, awaited []*orrerypb.JobView, date schedule.Date) string {
 	var missing []string
 	for i, need := range job.WaitFor {
 		outcome := store.EndOn(awaited[i].GetState().GetEnds(), date)
-		if outcome == orrery.OutcomeNone || !need.On.Matches(outcome) {
+		if outcome == execution.OutcomeNone || !need.On.Matches(outcome) {
 			missing = append(missing, need.Job)
 		}
 	}
@@ -149,7 +152,7 @@ func waitNote(job orrery.Job, awaited []*orrerypb.JobView, date orrery.Date) str
 // startNote returns the earliest of a run's latest starts. For the finish_by of another job, only the date of its
 // forecast is known.
 func startNote(
-	job orrery.Job, cfg orrery.ClusterConfig, forecasts []*orrerypb.Forecast, due time.Time, date orrery.Date,
+	job job.Job, cfg job.ClusterConfig, forecasts []*orrerypb.Forecast, due time.Time, date schedule.Date,
 ) []api.Piece {
 	var starts []time.Time
 	for _, f := range forecasts {
@@ -159,7 +162,7 @@ func startNote(
 			case f.GetJob() == job.Name:
 				starts = append(starts,
 					job.FinishAfter(due, cfg).Add(-time.Duration(f.GetByNs()-step.GetLatestStartNs())))
-			case orrery.Date(f.GetDate()) == date && !step.GetDone():
+			case schedule.Date(f.GetDate()) == date && !step.GetDone():
 				starts = append(starts, wire.Time(step.GetLatestStartNs()))
 			}
 		}

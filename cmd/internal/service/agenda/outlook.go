@@ -3,10 +3,10 @@ package agenda
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // Outlook returns the warnings, pauses and backfill of a job.
@@ -40,8 +40,8 @@ func Outlook(c *gateway.Client, name string) (o api.Outlook, err error) {
 }
 
 // WaitWarnings is [api.ChainWarnings] with the stored jobs.
-func WaitWarnings(c *gateway.Client, job orrery.Job, cfg orrery.ClusterConfig) []string {
-	return api.ChainWarnings(job, cfg, time.Now(), func(name string) (orrery.Job, bool) {
+func WaitWarnings(c *gateway.Client, j job.Job, cfg job.ClusterConfig) []string {
+	return api.ChainWarnings(j, cfg, time.Now(), func(name string) (job.Job, bool) {
 		view, err := c.PeekJob(name)
 		return gateway.DefinitionOf(view), err == nil
 	})

@@ -5,14 +5,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // MayRepeat returns the names of the users of a calendar that have a [schedule.Repeat] with the given calendars, assuming that
 // they have run at their latest due time.
-func MayRepeat(ctx context.Context, jobs []Job, calendar string, calendars *orrery.Calendars) (names []string) {
-	now, known := time.Now(), map[*orrery.Schedule]bool{}
+func MayRepeat(ctx context.Context, jobs []Job, calendar string, calendars *schedule.Calendars) (names []string) {
+	now, known := time.Now(), map[*schedule.Schedule]bool{}
 	for _, j := range jobs {
 		if !slices.Contains(j.calendars, calendar) || ctx.Err() != nil {
 			continue

@@ -5,23 +5,23 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 func TestWhichDueTimeRepeatsTheLast(t *testing.T) {
 	last := time.Date(2027, 4, 28, 8, 0, 0, 0, time.UTC) // a Wednesday
-	spec := func(keys string) orrery.ScheduleSpec {
+	spec := func(keys string) schedule.Spec {
 		var sent api.Job
 		if err := json.Unmarshal([]byte(`{"name":"a","command":"true","schedule":`+keys+`}`), &sent); err != nil {
 			t.Fatal(err)
 		}
-		job, err := sent.ToDomain(orrery.ClusterConfig{})
+		j, err := sent.ToDomain(job.ClusterConfig{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		return job.ScheduleSpec(orrery.ClusterConfig{}, last.AddDate(-1, 0, 0))
+		return j.ScheduleSpec(job.ClusterConfig{}, last.AddDate(-1, 0, 0))
 	}
 	off := func(dates, instead string) string {
 		return `,"days":{"except":["` + dates + `"],"instead":"` + instead + `"}`

@@ -8,9 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -59,20 +60,20 @@ func periodOf(c *gateway.Client, q Query, now time.Time) (period, error) {
 	_, wrong := path.Match(p.job, "")
 	switch length := p.to.Sub(p.from); {
 	case length <= 0 || length > maxUpcomingSpan:
-		return p, orrery.Invalidf("to %s: expected a time after from (%s) and at most %d days later",
+		return p, check.Invalidf("to %s: expected a time after from (%s) and at most %d days later",
 			p.to.Format(time.RFC3339), p.from.Format(time.RFC3339), maxUpcomingSpan/(24*time.Hour))
 	case p.step%time.Minute != 0:
-		return p, orrery.Invalidf("step %s: expected whole minutes, such as 5m or 1h", p.step)
+		return p, check.Invalidf("step %s: expected whole minutes, such as 5m or 1h", p.step)
 	case length > maxBuckets*p.step:
-		return p, orrery.Invalidf("step %s: results in more than %d buckets: expected at least %s",
+		return p, check.Invalidf("step %s: results in more than %d buckets: expected at least %s",
 			p.step, maxBuckets, (length/maxBuckets + time.Minute - 1).Truncate(time.Minute))
 	case p.names > defaultBucketNames && p.names*int((length+p.step-1)/p.step) > maxNamed:
-		return p, orrery.Invalidf(
+		return p, check.Invalidf(
 			"names %d: results in more than %d names in all buckets: expected fewer, or a shorter period",
 			p.names, maxNamed,
 		)
 	case wrong != nil:
-		return p, orrery.Invalidf("job %q: expected a name; * and ? are wildcards", p.job)
+		return p, check.Invalidf("job %q: expected a name; * and ? are wildcards", p.job)
 	}
 	return p, nil
 }
@@ -145,15 +146,15 @@ func (a *Agenda) answer(c *gateway.Client, p period, k gateway.Catalog) (api.Upc
 }
 
 // holidays returns the dates of all calendars in a period, at most maxHolidays. Weekdays would drown the others.
-func holidays(calendars *orrery.Calendars, from, to time.Time) (all []api.Holiday) {
+func holidays(calendars *schedule.Calendars, from, to time.Time) (all []api.Holiday) {
 	const maxHolidays = 1000
 	for _, c := range calendars.All() {
 		c.Dates = slices.DeleteFunc(slices.Clone(c.Dates), func(entry string) bool {
 			return strings.TrimSpace(entry) >= "A"
 		})
-		dates := orrery.NewCalendars(c)
+		dates := schedule.NewCalendars(c)
 		// In any time zone.
-		for date := orrery.DateOf(from, time.UTC) - 1; date <= orrery.DateOf(to, time.UTC)+1; date++ {
+		for date := schedule.DateOf(from, time.UTC) - 1; date <= schedule.DateOf(to, time.UTC)+1; date++ {
 			if name, has := dates.On(c.Name, date); has && len(all) < maxHolidays {
 				all = append(all, api.Holiday{Date: date.String(), Calendar: c.Name, Name: name})
 			}

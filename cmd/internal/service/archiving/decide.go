@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -58,7 +58,7 @@ func (r *request) decideSuccession(own archive.Identity, current archive.Marks) 
 	switch {
 	case rebuilt, r.takeOver:
 	case related && other.Term > own.Term:
-		return d, archive.TakenOver(orrery.Conflict, r.at.URL, other.Writer)
+		return d, archive.TakenOver(check.Conflict, r.at.URL, other.Writer)
 	default:
 		return d, r.refuseForeign()
 	}
@@ -73,7 +73,7 @@ func (r *request) decideUnmarked(own archive.Identity) (decision, error) {
 	d := decision{identity: own, moved: !ours, foreign: !ours && r.found.HasHistory}
 	switch {
 	case lost && !r.takeOver:
-		return d, archive.Unmarked(orrery.Conflict, r.at.URL, r.found, archive.TraceOf(r.state))
+		return d, archive.Unmarked(check.Conflict, r.at.URL, r.found, archive.TraceOf(r.state))
 	case d.foreign && !r.takeOver:
 		return d, r.refuseForeign()
 	}
@@ -94,7 +94,7 @@ func (r *request) isCurrent() bool {
 }
 
 func (r *request) refuseForeign() error {
-	return orrery.Errorf(orrery.Conflict, "%s is the archive of another cluster: choose another address; "+
+	return check.Errorf(check.Conflict, "%s is the archive of another cluster: choose another address; "+
 		"to rebuild that cluster, first run orrery snapshot restore %s; "+
 		"or add --take-over to read its history as this cluster's", r.at.URL, asArguments(r.at))
 }

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // testTimeout is how long a server may take for a test. A storage that hangs fails the first.
@@ -64,7 +64,7 @@ func (t Test) Run(ctx context.Context, on Server) Result {
 	r, err := t.run(ctx, on)
 	if err != nil {
 		r.Err = err.Error()
-		r.Conflict = orrery.CodeOf(err) == orrery.Conflict
+		r.Conflict = check.CodeOf(err) == check.Conflict
 	}
 	return r
 }
@@ -120,7 +120,7 @@ type servers struct {
 func serversOf(c *gateway.Client, members Members, at archive.Location) (servers, error) {
 	all := slices.DeleteFunc(c.Members(), func(m api.Member) bool { return !m.Server || m.Status == api.MemberLeft })
 	if len(all) == 0 {
-		return servers{}, orrery.Errorf(orrery.Unavailable, "no server is known that could test the archive")
+		return servers{}, check.Errorf(check.Unavailable, "no server is known that could test the archive")
 	}
 	for _, server := range all {
 		if server.Status != api.MemberAlive {
@@ -133,7 +133,7 @@ func serversOf(c *gateway.Client, members Members, at archive.Location) (servers
 var errNotAlive = errors.New("it is not alive")
 
 func cannotAsk(server api.Member, cause error) error {
-	return orrery.Errorf(orrery.Conflict,
+	return check.Errorf(check.Conflict,
 		"every server must test the archive, and %s cannot be asked: %v; "+
 			"try again when that server is back, or remove it",
 		server.Name, cause)
@@ -148,9 +148,9 @@ func (s servers) ask(server api.Member, t Test) (Result, error) {
 	case err != nil:
 		return r, cannotAsk(server, err)
 	case r.Conflict:
-		return r, orrery.Errorf(orrery.Conflict, "%s: %s", s.at.URL, r.Err)
+		return r, check.Errorf(check.Conflict, "%s: %s", s.at.URL, r.Err)
 	case r.Err != "":
-		return r, orrery.Invalidf("server %s cannot use %s: %s", server.Name, s.at.URL, r.Err)
+		return r, check.Invalidf("server %s cannot use %s: %s", server.Name, s.at.URL, r.Err)
 	}
 	return r, nil
 }
@@ -162,7 +162,7 @@ func (s servers) survey(trace archive.Trace) (api.Member, Result, error) {
 			return server, r, err
 		}
 	}
-	return api.Member{}, Result{}, orrery.Errorf(orrery.Conflict,
+	return api.Member{}, Result{}, check.Errorf(check.Conflict,
 		"the servers run an older release, which cannot tell whose archive this is: upgrade them first, or ask one of them")
 }
 

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -49,10 +49,10 @@ func (r *request) prepare(c *gateway.Client, members Members) (d decision, _ err
 	r.state = settings.Archive
 	r.upgraded = settings.Has(feature.ArchiveID)
 	if r.at.Addressing != "" && !r.upgraded {
-		return d, orrery.Errorf(orrery.Conflict, "addressing: needs this release on all servers: upgrade them first")
+		return d, check.Errorf(check.Conflict, "addressing: needs this release on all servers: upgrade them first")
 	}
 	if r.at.SSE != "" && !settings.Has(feature.SSE) {
-		return d, orrery.Errorf(orrery.Conflict, "sse: needs this release on all servers: upgrade them first")
+		return d, check.Errorf(check.Conflict, "sse: needs this release on all servers: upgrade them first")
 	}
 	servers, err := serversOf(c, members, r.at)
 	if err != nil {

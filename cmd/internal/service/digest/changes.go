@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -130,26 +130,26 @@ func (c *changes) event(e *orrerypb.Event) {
 		c.cluster = true
 	case store.EventExecutionCreated:
 		c.of(job).counts.Created++
-		state = orrery.StateQueued.String()
+		state = execution.StateQueued.String()
 	case store.EventExecutionReady:
-		state = orrery.StateQueued.String()
+		state = execution.StateQueued.String()
 	case store.EventAttemptAssigned:
 		c.of(job).counts.Started++
-		state = orrery.StateRunning.String()
+		state = execution.StateRunning.String()
 	case store.EventAttemptEnded, store.EventAttemptLost: // unless other parts run, another event follows
 		if !e.GetLate() {
-			state = orrery.StateRunning.String()
+			state = execution.StateRunning.String()
 		}
 	case store.EventSlotsHeld, store.EventSlotsStopped, store.EventAttemptResumed:
-		state = orrery.StateRunning.String()
+		state = execution.StateRunning.String()
 	case store.EventBackoffSet:
-		state = orrery.StateBackoff.String()
+		state = execution.StateBackoff.String()
 	case store.EventCancelling:
 		if e.GetOutcome() == 0 { // one that has ended keeps its outcome
-			state = orrery.StateCancelling.String()
+			state = execution.StateCancelling.String()
 		}
 	case store.EventExecutionClosed, store.EventSkipped:
-		outcome := orrery.Outcome(e.GetOutcome())
+		outcome := execution.Outcome(e.GetOutcome())
 		c.of(job).close(outcome)
 		state = outcome.String()
 	}
@@ -162,13 +162,13 @@ func (c *changes) event(e *orrerypb.Event) {
 	}
 }
 
-func (j *jobChanges) close(outcome orrery.Outcome) {
+func (j *jobChanges) close(outcome execution.Outcome) {
 	switch outcome {
-	case orrery.OutcomeSucceeded:
+	case execution.OutcomeSucceeded:
 		j.counts.Succeeded++
-	case orrery.OutcomeFailed, orrery.OutcomeLost:
+	case execution.OutcomeFailed, execution.OutcomeLost:
 		j.counts.Failed++
-	case orrery.OutcomeSkipped:
+	case execution.OutcomeSkipped:
 		j.counts.Skipped++
 	}
 }

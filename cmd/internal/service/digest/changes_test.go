@@ -9,8 +9,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -18,7 +18,7 @@ import (
 // eventsAndDigests pairs the events of a job with their digests.
 var eventsAndDigests = []struct {
 	kinds   string // separated by blanks
-	outcome orrery.Outcome
+	outcome execution.Outcome
 	want    string
 }{
 	{
@@ -45,11 +45,11 @@ var eventsAndDigests = []struct {
 	{store.EventBackoffSet, 0, "backoff"},
 	{store.EventSlotsHeld, 0, "running"},
 	{store.EventCancelling, 0, "cancelling"},
-	{store.EventExecutionClosed, orrery.OutcomeSucceeded, "succeeded succeeded"},
-	{store.EventExecutionClosed, orrery.OutcomeFailed, "failed failed"},
-	{store.EventExecutionClosed, orrery.OutcomeLost, "lost failed"},
-	{store.EventExecutionClosed, orrery.OutcomeCancelled, "cancelled"},
-	{store.EventSkipped, orrery.OutcomeSkipped, "skipped skipped"},
+	{store.EventExecutionClosed, execution.OutcomeSucceeded, "succeeded succeeded"},
+	{store.EventExecutionClosed, execution.OutcomeFailed, "failed failed"},
+	{store.EventExecutionClosed, execution.OutcomeLost, "lost failed"},
+	{store.EventExecutionClosed, execution.OutcomeCancelled, "cancelled"},
+	{store.EventSkipped, execution.OutcomeSkipped, "skipped skipped"},
 }
 
 func TestDigestOfEachEvent(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -70,11 +70,11 @@ func (l *link) isDone() bool {
 // Filter selects the changes for one reader. The zero value selects all.
 type Filter struct {
 	Job    string
-	Rights orrery.Rights // nil: all scopes
+	Rights access.Rights // nil: all scopes
 }
 
 func (f Filter) selects(j jobIn) bool {
-	return (f.Job == "" || f.Job == j.name) && (f.Rights == nil || f.Rights.May(orrery.RoleRead, j.scope))
+	return (f.Job == "" || f.Job == j.name) && (f.Rights == nil || f.Rights.May(access.RoleRead, j.scope))
 }
 
 // Reader follows a feed at its own pace.

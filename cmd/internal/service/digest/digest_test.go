@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -48,7 +48,7 @@ func (b busy) steps(from, to int) {
 		assigned.Member = "h1"
 		assigned.Attempt = &orrerypb.AttemptRef{Execution: id, N: 1}
 		closed := e(store.EventExecutionClosed)
-		closed.Outcome = uint32(orrery.OutcomeSucceeded)
+		closed.Outcome = uint32(execution.OutcomeSucceeded)
 		for _, event := range []*orrerypb.Event{
 			e(store.EventExecutionCreated), e(store.EventExecutionReady), assigned, e(store.EventAttemptEnded), closed,
 		} {

@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -26,13 +27,13 @@ func Approvers(a *orrerypb.Approval) string {
 func lacksApproval(r *orrerypb.ExecutionRecord) bool {
 	state := gate.ApprovalStateOf(r)
 	if state == "" {
-		return r.GetApproval() != nil && orrery.Reason(r.GetReason()) == orrery.ReasonPiledUp
+		return r.GetApproval() != nil && execution.Reason(r.GetReason()) == execution.ReasonPiledUp
 	}
 	return state != gate.Approved
 }
 
 // whyUnapproved explains an execution that lacks an approval.
-func whyUnapproved(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, decided rule) {
+func whyUnapproved(r *orrerypb.ExecutionRecord, job job.Job) (sentence string, decided rule) {
 	a, askAgain := r.GetApproval(), ""
 	if r.GetRepairedBy() == 0 {
 		askAgain = fmt.Sprintf(" To ask again, run orrery execution retry %d.", r.GetId())

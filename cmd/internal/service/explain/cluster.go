@@ -3,14 +3,14 @@ package explain
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // Of returns the cluster as a caller sees it. members are the alive ones.
-func Of(c *gateway.Client, k gateway.Catalog, members []orrery.Candidate) Cluster {
+func Of(c *gateway.Client, k gateway.Catalog, members []placement.Candidate) Cluster {
 	failed := c.Failed()
 	return Cluster{
 		State:        state{c},

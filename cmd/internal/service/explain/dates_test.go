@@ -5,9 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -33,38 +37,38 @@ func (oneJob) Audit(*orrerypb.ListAuditRequest) ([]*orrerypb.AuditRecord, error)
 
 func TestExplainDatesPausesAndOrigins(t *testing.T) {
 	at := func(text string) int64 { return instantOf(t, "2027-05-"+text).UnixNano() }
-	date := func(day int) int32 { return int32(orrery.NewDate(2027, time.May, day)) }
-	config := orrery.ClusterConfig{
-		Calendars: orrery.NewCalendars(orrery.Calendar{Name: "de", Dates: []string{"2027-05-06 Ascension"}}),
+	date := func(day int) int32 { return int32(schedule.NewDate(2027, time.May, day)) }
+	config := job.ClusterConfig{
+		Calendars: schedule.NewCalendars(schedule.Calendar{Name: "de", Dates: []string{"2027-05-06 Ascension"}}),
 	}
-	job := orrery.Job{
+	j := job.Job{
 		Name:     "a",
 		Executor: "shell",
 		Schedule: "0 8 * * MON,THU",
-		Days:     orrery.Days{Except: []string{"de"}, Instead: orrery.InsteadNext},
+		Days:     schedule.Days{Except: []string{"de"}, Instead: schedule.InsteadNext},
 	}
-	var pauses orrery.Pauses
-	for _, p := range []orrery.Pause{
+	var pauses pause.Pauses
+	for _, p := range []pause.Pause{
 		{Name: "move", From: wire.Time(at("10 07:00")), Until: wire.Time(at("10 09:00")), Jobs: []string{"a"}},
 		{Name: "other", Jobs: []string{"b"}},
 		{Name: "rack", From: wire.Time(at("13 00:00")), Members: map[string]string{"rack": "1"}},
 	} {
-		plan, err := orrery.ParsePause(p, config)
+		plan, err := pause.Parse(p, config)
 		if err != nil {
 			t.Fatal(err)
 		}
 		pauses = append(pauses, plan)
 	}
-	skipped := func(reason orrery.Reason, r *orrerypb.ExecutionRecord) *orrerypb.ExecutionRecord {
-		r.State = uint32(orrery.StateClosed)
-		r.Outcome = uint32(orrery.OutcomeSkipped)
+	skipped := func(reason execution.Reason, r *orrerypb.ExecutionRecord) *orrerypb.ExecutionRecord {
+		r.State = uint32(execution.StateClosed)
+		r.Outcome = uint32(execution.OutcomeSkipped)
 		r.Reason = string(reason)
 		r.ClosedNs = 1
 		return r
 	}
 	ran := func(started string, r *orrerypb.ExecutionRecord) *orrerypb.ExecutionRecord {
-		r.State = uint32(orrery.StateClosed)
-		r.Outcome = uint32(orrery.OutcomeSucceeded)
+		r.State = uint32(execution.StateClosed)
+		r.Outcome = uint32(execution.OutcomeSucceeded)
 		r.StartedNs = at(started)
 		r.Slots = []*orrerypb.SlotRecord{
 			{
@@ -119,12 +123,12 @@ func TestExplainDatesPausesAndOrigins(t *testing.T) {
 			record: ran("10 09:00", &orrerypb.ExecutionRecord{
 				DueNs:     at("10 08:00"),
 				CreatedNs: at("10 09:00"),
-				Cause:     uint32(orrery.CauseCatchUp),
+				Cause:     uint32(execution.CauseCatchUp),
 			}),
 			want: succeeded + "It started 1h0m0s late: it waited 1h0m0s for the end of a pause." + covered,
 		},
 		"skipped by a pause": {
-			record: skipped(orrery.ReasonPaused, &orrerypb.ExecutionRecord{DueNs: at("10 08:00"), Pause: "move"}),
+			record: skipped(execution.ReasonPaused, &orrerypb.ExecutionRecord{DueNs: at("10 08:00"), Pause: "move"}),
 			want:   "It was skipped because it was due in the pause move." + covered,
 		},
 		"waits for a paused member": {now: "13 08:01", record: &orrerypb.ExecutionRecord{Ready: true},
@@ -141,10 +145,10 @@ func TestExplainDatesPausesAndOrigins(t *testing.T) {
 			}),
 			want: succeeded + "It started 20m0s late: it waited 15m0s for the jobs in wait_for and 5m0s for its turn or a free member.",
 		},
-		"waited in vain": {record: skipped(orrery.ReasonUnmet, &orrerypb.ExecutionRecord{WaitsFor: []string{"x"}}),
+		"waited in vain": {record: skipped(execution.ReasonUnmet, &orrerypb.ExecutionRecord{WaitsFor: []string{"x"}}),
 			want: "It was skipped because it gave up waiting for x.\nThe default is start_deadline: 24h."},
 		"replaced while waiting": {
-			record: skipped(orrery.ReasonReplaced, &orrerypb.ExecutionRecord{WaitsFor: []string{"x"}}),
+			record: skipped(execution.ReasonReplaced, &orrerypb.ExecutionRecord{WaitsFor: []string{"x"}}),
 			want:   "It was skipped because a newer execution replaced it while it waited for x.",
 		},
 		"for another date": {
@@ -164,7 +168,7 @@ func TestExplainDatesPausesAndOrigins(t *testing.T) {
 			record: ran("04 12:00", &orrerypb.ExecutionRecord{
 				DueNs:     at("04 11:50"),
 				CreatedNs: at("04 12:00"),
-				Booking:   orrery.FileKey(nil),
+				Booking:   job.FileKey(nil),
 				Source:    "/in/a.csv",
 				Prefers:   "ftp1",
 			}),
@@ -181,9 +185,9 @@ func TestExplainDatesPausesAndOrigins(t *testing.T) {
 		},
 		"waits for its own member": {
 			record: &orrerypb.ExecutionRecord{
-				State:   uint32(orrery.StateBackoff),
+				State:   uint32(execution.StateBackoff),
 				Members: []string{"w1"},
-				Slots:   []*orrerypb.SlotRecord{{State: uint32(orrery.StateBackoff), Member: "w1"}},
+				Slots:   []*orrerypb.SlotRecord{{State: uint32(execution.StateBackoff), Member: "w1"}},
 			},
 			want: "It is waiting for w1, where it has to run.",
 		},
@@ -191,14 +195,14 @@ func TestExplainDatesPausesAndOrigins(t *testing.T) {
 			want: "It is waiting for its turn: the job's other executions go first, and so do earlier executions of its backfill. It is the run for 2027-05-03 in backfill 9."},
 	} {
 		view := &orrerypb.JobView{
-			Record: &orrerypb.JobRecord{Job: wire.FromJob(job), CreatedNs: at("01 00:00"), UpdatedNs: at("01 00:00")},
+			Record: &orrerypb.JobRecord{Job: wire.FromJob(j), CreatedNs: at("01 00:00"), UpdatedNs: at("01 00:00")},
 			State:  &orrerypb.JobState{},
 		}
 		cluster := Cluster{
 			State:   oneJob{view},
 			Config:  config,
 			Pauses:  pauses,
-			Members: []orrery.Candidate{{Member: "m", Tags: map[string]string{"rack": "1"}}},
+			Members: []placement.Candidate{{Member: "m", Tags: map[string]string{"rack": "1"}}},
 		}
 		if c.now != "" {
 			cluster.Now = wire.Time(at(c.now))

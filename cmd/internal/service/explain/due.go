@@ -6,9 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	schedules "github.com/orrery-scheduler/orrery/internal/schedule"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -17,21 +19,21 @@ import (
 // history is the history of a job's schedule.
 type history struct {
 	Now      time.Time
-	Config   orrery.ClusterConfig
+	Config   job.ClusterConfig
 	State    *orrerypb.JobState
 	Versions []*orrerypb.JobRecord // newest first
 	Paused   bool                  // the schedule is currently paused
-	Pauses   orrery.Pauses
+	Pauses   pause.Pauses
 }
 
-func (h history) job(i int) orrery.Job { return wire.ToJob(h.Versions[i].GetJob()) }
+func (h history) job(i int) job.Job { return wire.ToJob(h.Versions[i].GetJob()) }
 
 // schedule returns the schedule of version i, or nil if i is -1 or this release cannot parse it.
-func (h history) schedule(i int) *orrery.Schedule {
+func (h history) schedule(i int) *schedule.Schedule {
 	if i < 0 {
 		return nil
 	}
-	s, err := orrery.ParseSchedule(h.job(i).ScheduleSpec(h.Config, wire.Time(h.Versions[i].GetCreatedNs())))
+	s, err := schedule.Parse(h.job(i).ScheduleSpec(h.Config, wire.Time(h.Versions[i].GetCreatedNs())))
 	if err != nil {
 		return nil
 	}
@@ -66,7 +68,7 @@ func (h history) latest() time.Time {
 
 // find returns the execution that covers a due time, or nil.
 func (h history) find(due time.Time, all []*orrerypb.ExecutionRecord) (found *orrerypb.ExecutionRecord) {
-	at, is := due.UnixNano(), schedules.IsDueTime(h.schedule(h.versionAt(due)), due)
+	at, is := due.UnixNano(), schedule.IsDueTime(h.schedule(h.versionAt(due)), due)
 	for _, x := range all {
 		within := is && x.GetDueNs() < at && at <= x.GetSkippedToNs()
 		if x.GetUid() != h.State.GetUid() || (x.GetDueNs() != at && !within) {
@@ -129,18 +131,18 @@ func (h history) whyNoExecution(due time.Time) (text string, decided rule) {
 			at, formatNanos(oldest.GetUpdatedNs()),
 		), rule{}
 	}
-	job, s := h.job(i), h.schedule(i)
+	j, s := h.job(i), h.schedule(i)
 	switch {
-	case !schedules.IsDueTime(s, due):
+	case !schedule.IsDueTime(s, due):
 		return h.whyNotDue(due, i)
-	case job.Disabled:
+	case j.Disabled:
 		return h.whyDisabled(due, i), ruleOf("disabled", true, false)
 	case due.After(h.Now):
 		text = fmt.Sprintf("It is due at %s, in %s.", at, formatUntil(due.Sub(h.Now)))
 		if h.Paused {
 			text += " The schedule is paused: it will not run until the schedule is resumed."
 		}
-		return text + aboutPause(h.Pauses, job, due), rule{}
+		return text + aboutPause(h.Pauses, j, due), rule{}
 	case h.State.GetOver() && due.After(wire.Time(h.State.GetLastSuccessNs())):
 		return fmt.Sprintf("It did not run at %s because the job is ephemeral and had already succeeded.",
 			at), ruleOf("ephemeral", true, false)
@@ -148,16 +150,16 @@ func (h history) whyNoExecution(due time.Time) (text string, decided rule) {
 	if next := wire.Time(h.State.GetNextNs()); !next.IsZero() && !next.After(due) {
 		if h.Paused {
 			return fmt.Sprintf("It has not run because the schedule is paused. When it is resumed, "+
-				"the misfire policy decides whether the due time %s still runs.", at), misfireRule(job)
+				"the misfire policy decides whether the due time %s still runs.", at), misfireRule(j)
 		}
-		if pause := aboutPause(h.Pauses, job, h.Now); pause != "" {
+		if pause := aboutPause(h.Pauses, j, h.Now); pause != "" {
 			return fmt.Sprintf("It was due at %s, and has not run because the job is paused.%s", at, pause), rule{}
 		}
 		return fmt.Sprintf("It was due at %s, and no leader has started it yet.", at), rule{}
 	}
 	return fmt.Sprintf("It was due at %s, but that execution is no longer in the history.%s",
-			at, aboutPause(h.Pauses, job, due)), ruleOf(
-			"history", cmp.Or(job.History, orrery.Job{}.WithDefaults(h.Config).History), job.History == 0,
+			at, aboutPause(h.Pauses, j, due)), ruleOf(
+			"history", cmp.Or(j.History, job.Job{}.WithDefaults(h.Config).History), j.History == 0,
 		)
 }
 
@@ -204,25 +206,25 @@ func (h history) whyNotDue(at time.Time, i int) (text string, decided rule) {
 	if e, excluded := exclusion(s, at); excluded {
 		return fmt.Sprintf("It %s not due at %s because %s.", was, h.formatDue(at), e), rule{}
 	}
-	schedule := ruleOf("schedule", job.Schedule, false)
+	sched := ruleOf("schedule", job.Schedule, false)
 	for other := range h.Versions {
-		if other != i && h.job(other).Schedule != job.Schedule && schedules.IsDueTime(h.schedule(other), at) {
+		if other != i && h.job(other).Schedule != job.Schedule && schedule.IsDueTime(h.schedule(other), at) {
 			return fmt.Sprintf("It %s not due at %s under the schedule in force at that time. "+
 				"Another version of the job, saved at %s, has the schedule %s, which includes this time.",
-				was, h.formatDue(at), formatNanos(h.Versions[other].GetUpdatedNs()), h.job(other).Schedule), schedule
+				was, h.formatDue(at), formatNanos(h.Versions[other].GetUpdatedNs()), h.job(other).Schedule), sched
 		}
 	}
 	switch {
 	case s == nil:
-		return "This release cannot read the schedule that the job had then.", schedule
+		return "This release cannot read the schedule that the job had then.", sched
 	case s.OnBoot():
-		return "The job has no due times: it runs when a member starts.", schedule
+		return "The job has no due times: it runs when a member starts.", sched
 	case s.Manual() && len(job.Triggers) > 0:
 		return fmt.Sprintf("The job has no due times: it is started %s.", api.DescribeTriggers(job)), rule{}
 	case s.Manual() && len(job.Needs) > 0:
 		return "The job has no due times: it runs after " + api.DescribeNeeds(job) + ".", rule{}
 	case s.Manual():
-		return "The job has no due times: it only runs manually.", schedule
+		return "The job has no due times: it only runs manually.", sched
 	}
 	text = h.formatDue(at) + " is not one of its due times."
 	before, after := s.Prev(at), s.Next(at)
@@ -234,7 +236,7 @@ func (h history) whyNotDue(at time.Time, i int) (text string, decided rule) {
 	case !after.IsZero():
 		text += fmt.Sprintf(" The first one is %s.", formatTime(after))
 	}
-	return text, schedule
+	return text, sched
 }
 
 // hasDueTimes reports whether the job runs on a schedule, rather than only manually, at boot or after other jobs.
@@ -276,14 +278,14 @@ func (h history) noteIfLast(w api.Why) api.Why {
 }
 
 // expires describes the expiry of a job that has one.
-func (h history) expires(job orrery.Job) string {
+func (h history) expires(job job.Job) string {
 	if h.Now.Before(job.ExpiresAt) {
 		return "expires at " + formatTime(job.ExpiresAt)
 	}
 	return "expired at " + formatTime(job.ExpiresAt)
 }
 
-func expiryRule(job orrery.Job) rule {
+func expiryRule(job job.Job) rule {
 	return ruleOf("expires_at", job.ExpiresAt.Format(time.RFC3339), false)
 }
 
@@ -352,7 +354,7 @@ func (h history) parseDue(text string) (dueTime, error) {
 	}
 	var t api.Time
 	if err := t.UnmarshalText([]byte(text)); err != nil || t.IsZero() {
-		return dueTime{}, orrery.Invalidf("due %q: expected a time such as 02:30, 2027-01-31 02:30 (both in the job's time zone), or either with a Z for UTC", text)
+		return dueTime{}, check.Invalidf("due %q: expected a time such as 02:30, 2027-01-31 02:30 (both in the job's time zone), or either with a Z for UTC", text)
 	}
 	return dueTime{at: h.inMinute(t.Time)}, nil
 }
@@ -368,7 +370,7 @@ func (h history) resolveLocal(wall time.Time, zone *time.Location) dueTime {
 		return h.inDSTGap(wall, zone)
 	}
 	for _, at := range candidates {
-		if schedules.IsDueTime(h.schedule(h.versionAt(at)), at) {
+		if schedule.IsDueTime(h.schedule(h.versionAt(at)), at) {
 			return dueTime{at: at}
 		}
 	}
@@ -402,17 +404,17 @@ func (h history) inDSTGap(wall time.Time, zone *time.Location) dueTime {
 	}
 	job := h.job(i)
 	rule := job.DST.Gap
-	job.DST.Gap = orrery.GapShift
-	s, err := orrery.ParseSchedule(job.ScheduleSpec(h.Config, wire.Time(h.Versions[i].GetCreatedNs())))
+	job.DST.Gap = schedule.GapShift
+	s, err := schedule.Parse(job.ScheduleSpec(h.Config, wire.Time(h.Versions[i].GetCreatedNs())))
 	if err != nil {
 		return d
 	}
 	first := s.Preview(transition.Add(-1), 1)
-	if len(first) == 0 || !first[0].Due.Equal(transition) || first[0].Touched != orrery.Shifted {
+	if len(first) == 0 || !first[0].Due.Equal(transition) || first[0].Touched != schedule.Shifted {
 		return d
 	}
-	d.decided = ruleOf("dst.gap", rule, rule == orrery.GapShift)
-	if rule == orrery.GapSkip {
+	d.decided = ruleOf("dst.gap", rule, rule == schedule.GapShift)
+	if rule == schedule.GapSkip {
 		d.dstNote += " The job skips due times in this gap."
 		return d
 	}

@@ -5,8 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -23,16 +25,16 @@ func instantOf(t *testing.T, text string) time.Time {
 // None of these times has an execution, but each has an explanation.
 func TestExplainDue(t *testing.T) {
 	now, created := instantOf(t, "2026-12-10 12:00"), instantOf(t, "2026-03-01 00:00")
-	nightly := orrery.Job{Name: "a", Executor: "shell", Schedule: "0 30 2 * * *", Timezone: "Europe/Berlin"}
-	with := func(change func(*orrery.Job)) orrery.Job {
+	nightly := job.Job{Name: "a", Executor: "shell", Schedule: "0 30 2 * * *", Timezone: "Europe/Berlin"}
+	with := func(change func(*job.Job)) job.Job {
 		job := nightly
 		change(&job)
 		return job
 	}
-	off := with(func(j *orrery.Job) { j.Disabled = true })
+	off := with(func(j *job.Job) { j.Disabled = true })
 	type version struct {
 		written string
-		job     orrery.Job
+		job     job.Job
 	}
 	always := []version{{"2026-03-01 00:00", nightly}}
 	for name, c := range map[string]struct {
@@ -73,21 +75,21 @@ func TestExplainDue(t *testing.T) {
 			text:     "It is due at 2026-12-31 01:30:00Z (02:30 in Europe/Berlin), in 20 days.",
 		},
 		"to come in two days": {
-			versions: []version{{"2026-03-01 00:00", with(func(j *orrery.Job) { j.Schedule = "0 0 13 * * *" })}},
+			versions: []version{{"2026-03-01 00:00", with(func(j *job.Job) { j.Schedule = "0 0 13 * * *" })}},
 			due:      "2026-12-12 13:00",
 			text:     "It is due at 2026-12-12 12:00:00Z (13:00 in Europe/Berlin), in 2 days.",
 		},
 		"to come while paused": {versions: always, due: "2026-12-11 02:30", paused: true,
 			text: "It is due at 2026-12-11 01:30:00Z (02:30 in Europe/Berlin), in 13h30m0s. The schedule is paused: it will not run until the schedule is resumed."},
 		"not started": {
-			versions: []version{{"2026-03-01 00:00", with(func(j *orrery.Job) { j.StartsAt = now })}},
+			versions: []version{{"2026-03-01 00:00", with(func(j *job.Job) { j.StartsAt = now })}},
 			due:      "02:30",
 			text:     "It was not due at 2026-12-10 01:30:00Z (02:30 in Europe/Berlin) because the job starts at 2026-12-10 12:00:00Z.",
 			rule:     "starts_at: 2026-12-10T12:00:00Z",
 		},
 		"expired": {
 			versions: []version{
-				{"2026-03-01 00:00", with(func(j *orrery.Job) { j.ExpiresAt = created.AddDate(0, 1, 0) })},
+				{"2026-03-01 00:00", with(func(j *job.Job) { j.ExpiresAt = created.AddDate(0, 1, 0) })},
 			},
 			due:  "02:30",
 			text: "It was not due at 2026-12-10 01:30:00Z (02:30 in Europe/Berlin) because the job expired at 2026-04-01 00:00:00Z.",
@@ -99,7 +101,7 @@ func TestExplainDue(t *testing.T) {
 			text: "The job's definition at 2026-11-01 01:30:00Z (02:30 in Europe/Berlin) is no longer known: its oldest remaining version was written at 2026-12-01 00:00:00Z."},
 		"another schedule": {
 			versions: []version{
-				{"2026-03-01 00:00", with(func(j *orrery.Job) { j.Schedule = "0 0 5 * * *" })},
+				{"2026-03-01 00:00", with(func(j *job.Job) { j.Schedule = "0 0 5 * * *" })},
 				{"2026-12-10 08:00", nightly},
 			},
 			due:  "02:30",
@@ -111,7 +113,7 @@ func TestExplainDue(t *testing.T) {
 		"no due time": {versions: always, due: "02:45",
 			text: "2026-12-10 01:45:00Z (02:45 in Europe/Berlin) is not one of its due times. The nearest are 2026-12-10 01:30:00Z and 2026-12-11 01:30:00Z.", rule: "schedule: 0 30 2 * * *"},
 		"an hour left out": {
-			versions: []version{{"2026-03-01 00:00", with(func(j *orrery.Job) { j.DST.Gap = orrery.GapSkip })}},
+			versions: []version{{"2026-03-01 00:00", with(func(j *job.Job) { j.DST.Gap = schedule.GapSkip })}},
 			due:      "2026-03-29 02:30",
 			text:     "2026-03-29 02:30 does not exist in Europe/Berlin: DST moves the clock from 02:00 to 03:00. The job skips due times in this gap.",
 			rule:     "dst.gap: skip",
@@ -119,7 +121,7 @@ func TestExplainDue(t *testing.T) {
 		"an hour left out, and made up for": {versions: always, due: "2026-03-29 02:30",
 			text: "2026-03-29 02:30 does not exist in Europe/Berlin: DST moves the clock from 02:00 to 03:00. Due times in this gap move to its end. It was due at 2026-03-29 01:00:00Z (03:00 in Europe/Berlin), but that execution is no longer in the history.", rule: "history: 100 (default)"},
 		"an hour repeated": {
-			versions: []version{{"2026-03-01 00:00", with(func(j *orrery.Job) { j.DST.Repeat = orrery.RepeatLast })}},
+			versions: []version{{"2026-03-01 00:00", with(func(j *job.Job) { j.DST.Repeat = schedule.RepeatLast })}},
 			due:      "2026-10-25 02:30",
 			text:     "It was due at 2026-10-25 01:30:00Z (02:30 in Europe/Berlin), but that execution is no longer in the history.",
 			rule:     "history: 100 (default)",
@@ -149,13 +151,13 @@ func TestExplainDue(t *testing.T) {
 		"the last of an ephemeral one": {versions: always, due: "2026-12-09 02:30", over: "2026-12-09 01:30",
 			text: "It was due at 2026-12-09 01:30:00Z (02:30 in Europe/Berlin), but that execution is no longer in the history.", rule: "history: 100 (default)"},
 		"starts later": {
-			versions: []version{{"2026-03-01 00:00", with(func(j *orrery.Job) { j.StartsAt = now.AddDate(0, 1, 0) })}},
+			versions: []version{{"2026-03-01 00:00", with(func(j *job.Job) { j.StartsAt = now.AddDate(0, 1, 0) })}},
 			due:      "2026-12-11 02:30",
 			text:     "It is not due at 2026-12-11 01:30:00Z (02:30 in Europe/Berlin) because the job starts at 2027-01-10 12:00:00Z.",
 			rule:     "starts_at: 2027-01-10T12:00:00Z",
 		},
 		"in no other zone": {
-			versions: []version{{"2026-03-01 00:00", with(func(j *orrery.Job) { j.Timezone = "UTC" })}},
+			versions: []version{{"2026-03-01 00:00", with(func(j *job.Job) { j.Timezone = "UTC" })}},
 			due:      "2026-12-11 02:30",
 			text:     "It is due at 2026-12-11 02:30:00Z, in 14h30m0s.",
 		},
@@ -165,14 +167,14 @@ func TestExplainDue(t *testing.T) {
 			text:     "2026-12-09 13:45:00Z (14:45 in Europe/Berlin) is not one of its due times. The nearest are 2026-12-09 01:30:00Z and 2026-12-10 01:30:00Z.",
 			rule:     "schedule: 0 30 2 * * *",
 		},
-		"before it expires": {versions: []version{{"2026-03-01 00:00", with(func(j *orrery.Job) {
+		"before it expires": {versions: []version{{"2026-03-01 00:00", with(func(j *job.Job) {
 			j.StartsAt = created
 			j.ExpiresAt = now.AddDate(1, 0, 0)
 		})}}, due: "02:45",
 			text: "2026-12-10 01:45:00Z (02:45 in Europe/Berlin) is not one of its due times. The nearest are 2026-12-10 01:30:00Z and 2026-12-11 01:30:00Z.", rule: "schedule: 0 30 2 * * *"},
 		"before its only due time": {
 			versions: []version{
-				{"2026-03-01 00:00", with(func(j *orrery.Job) { j.Schedule = "@at 2026-12-09T00:00:00Z" })},
+				{"2026-03-01 00:00", with(func(j *job.Job) { j.Schedule = "@at 2026-12-09T00:00:00Z" })},
 			},
 			due:  "2026-12-08 00:00",
 			text: "2026-12-07 23:00:00Z (00:00 in Europe/Berlin) is not one of its due times. The first one is 2026-12-09 00:00:00Z.",
@@ -180,36 +182,36 @@ func TestExplainDue(t *testing.T) {
 		},
 		"after its only due time": {
 			versions: []version{
-				{"2026-03-01 00:00", with(func(j *orrery.Job) { j.Schedule = "@at 2026-12-09T00:00:00Z" })},
+				{"2026-03-01 00:00", with(func(j *job.Job) { j.Schedule = "@at 2026-12-09T00:00:00Z" })},
 			},
 			due:  "2026-12-10 00:00",
 			text: "2026-12-09 23:00:00Z (00:00 in Europe/Berlin) is not one of its due times. The last one is 2026-12-09 00:00:00Z.",
 			rule: "schedule: @at 2026-12-09T00:00:00Z",
 		},
-		"at boot": {versions: []version{{"2026-03-01 00:00", with(func(j *orrery.Job) { j.Schedule = "@reboot" })}},
+		"at boot": {versions: []version{{"2026-03-01 00:00", with(func(j *job.Job) { j.Schedule = "@reboot" })}},
 			text: "The job has no due times: it runs when a member starts.", rule: "schedule: @reboot"},
-		"manual": {versions: []version{{"2026-03-01 00:00", with(func(j *orrery.Job) { j.Schedule = "@manually" })}},
+		"manual": {versions: []version{{"2026-03-01 00:00", with(func(j *job.Job) { j.Schedule = "@manually" })}},
 			text: "The job has no due times: it only runs manually.", rule: "schedule: @manually"},
-		"after others": {versions: []version{{"2026-03-01 00:00", with(func(j *orrery.Job) {
+		"after others": {versions: []version{{"2026-03-01 00:00", with(func(j *job.Job) {
 			j.Schedule = ""
-			j.Needs = []orrery.Need{{Job: "b"}}
+			j.Needs = []job.Need{{Job: "b"}}
 		})}},
 			text: "The job has no due times: it runs after b."},
 		"new": {versions: []version{{"2026-12-10 08:00", nightly}},
 			text: "The job has not been due yet. It is due at 2026-12-11 01:30:00Z (02:30 in Europe/Berlin), in 13h30m0s."},
 		"expired before it was due": {
-			versions: []version{{"2026-12-10 08:00", with(func(j *orrery.Job) { j.ExpiresAt = created })}},
+			versions: []version{{"2026-12-10 08:00", with(func(j *job.Job) { j.ExpiresAt = created })}},
 			text:     "The job has not been due yet, and never will be: it expired at 2026-03-01 00:00:00Z.",
 			rule:     "expires_at: 2026-03-01T00:00:00Z",
 		},
 		"expires before it is due": {
-			versions: []version{{"2026-12-10 08:00", with(func(j *orrery.Job) { j.ExpiresAt = now.Add(time.Hour) })}},
+			versions: []version{{"2026-12-10 08:00", with(func(j *job.Job) { j.ExpiresAt = now.Add(time.Hour) })}},
 			text:     "The job has not been due yet, and never will be: it expires at 2026-12-10 13:00:00Z.",
 			rule:     "expires_at: 2026-12-10T13:00:00Z",
 		},
 		"over before it was due": {
 			versions: []version{
-				{"2026-12-10 08:00", with(func(j *orrery.Job) { j.Schedule = "@at 2026-12-09T00:00:00Z" })},
+				{"2026-12-10 08:00", with(func(j *job.Job) { j.Schedule = "@at 2026-12-09T00:00:00Z" })},
 			},
 			text: "The job has not been due yet, and never will be.",
 			rule: "schedule: @at 2026-12-09T00:00:00Z",
@@ -263,14 +265,14 @@ func TestExplainDue(t *testing.T) {
 func TestEnded(t *testing.T) {
 	now := instantOf(t, "2026-12-10 12:00")
 	for want, c := range map[string]struct {
-		job  orrery.Job
+		job  job.Job
 		over bool
 		rule string
 	}{
-		"It ran. retries: 1": {job: orrery.Job{ExpiresAt: now.Add(time.Hour)}, rule: "retries: 1"},
-		"It ran. That was its last due time: the job expired at 2026-12-10 12:00:00Z. expires_at: 2026-12-10T12:00:00Z": {job: orrery.Job{ExpiresAt: now}},
-		"It ran. That was its last due time: the job expired at 2026-12-10 12:00:00Z. retries: 2":                       {job: orrery.Job{ExpiresAt: now}, rule: "retries: 2"},
-		"It ran. That was its last due time: the job is ephemeral and has succeeded. ephemeral: true":                   {job: orrery.Job{Ephemeral: true}, over: true},
+		"It ran. retries: 1": {job: job.Job{ExpiresAt: now.Add(time.Hour)}, rule: "retries: 1"},
+		"It ran. That was its last due time: the job expired at 2026-12-10 12:00:00Z. expires_at: 2026-12-10T12:00:00Z": {job: job.Job{ExpiresAt: now}},
+		"It ran. That was its last due time: the job expired at 2026-12-10 12:00:00Z. retries: 2":                       {job: job.Job{ExpiresAt: now}, rule: "retries: 2"},
+		"It ran. That was its last due time: the job is ephemeral and has succeeded. ephemeral: true":                   {job: job.Job{Ephemeral: true}, over: true},
 	} {
 		h := history{
 			Now:      now,
@@ -301,13 +303,13 @@ func TestFindDue(t *testing.T) {
 	h := history{
 		Now:      due.Add(time.Hour),
 		State:    &orrerypb.JobState{Uid: 2},
-		Versions: []*orrerypb.JobRecord{{Job: wire.FromJob(orrery.Job{Name: "a", Schedule: "0 30 * * * *"})}},
+		Versions: []*orrerypb.JobRecord{{Job: wire.FromJob(job.Job{Name: "a", Schedule: "0 30 * * * *"})}},
 	}
 	at := func(hours int) int64 { return due.Add(time.Duration(hours) * time.Hour).UnixNano() }
 	former := &orrerypb.ExecutionRecord{Id: 1, Uid: 1, DueNs: at(0)}
 	skips := &orrerypb.ExecutionRecord{Id: 2, Uid: 2, DueNs: at(-3), SkippedToNs: at(0)}
 	own := &orrerypb.ExecutionRecord{Id: 3, Uid: 2, DueNs: at(0)}
-	again := &orrerypb.ExecutionRecord{Id: 4, Uid: 2, DueNs: at(0), Cause: uint32(orrery.CauseBackfill)}
+	again := &orrerypb.ExecutionRecord{Id: 4, Uid: 2, DueNs: at(0), Cause: uint32(execution.CauseBackfill)}
 	for _, c := range []struct {
 		at   time.Time
 		all  []*orrerypb.ExecutionRecord
@@ -326,13 +328,13 @@ func TestFindDue(t *testing.T) {
 }
 
 func TestWhyANeedIsUnmet(t *testing.T) {
-	ended := func(outcome orrery.Outcome) []*orrerypb.ExecutionRecord {
+	ended := func(outcome execution.Outcome) []*orrerypb.ExecutionRecord {
 		return []*orrerypb.ExecutionRecord{
 			{Id: 7, JobName: "fetch", Outcome: uint32(outcome), ClosedNs: instantOf(t, "2027-01-31 02:30").UnixNano()},
 		}
 	}
 	for name, c := range map[string]struct {
-		on     orrery.NeedOn
+		on     job.NeedOn
 		latest []*orrerypb.ExecutionRecord
 		want   string
 	}{
@@ -341,15 +343,15 @@ func TestWhyANeedIsUnmet(t *testing.T) {
 			latest: []*orrerypb.ExecutionRecord{{Id: 7}},
 			want:   " Execution 7 of its parent fetch has not ended yet.",
 		},
-		"failed": {latest: ended(orrery.OutcomeFailed),
+		"failed": {latest: ended(execution.OutcomeFailed),
 			want: " Execution 7 of its parent fetch ended as failed at 2027-01-31 02:30:00Z, but the job runs only on its success." +
 				" To continue the chain that stopped at fetch, run orrery execution retry 7."},
-		"not lost": {on: orrery.NeedLost, latest: ended(orrery.OutcomeSucceeded),
+		"not lost": {on: job.NeedLost, latest: ended(execution.OutcomeSucceeded),
 			want: " Execution 7 of its parent fetch ended as succeeded at 2027-01-31 02:30:00Z, but the job runs only on its loss."},
-		"succeeded": {latest: ended(orrery.OutcomeSucceeded)},
-		"any end":   {on: orrery.NeedAlways, latest: ended(orrery.OutcomeCancelled)},
+		"succeeded": {latest: ended(execution.OutcomeSucceeded)},
+		"any end":   {on: job.NeedAlways, latest: ended(execution.OutcomeCancelled)},
 	} {
-		if got := unmarked(Cluster{}.whyUnmet(orrery.Need{Job: "fetch", On: c.on}, c.latest)); got != c.want {
+		if got := unmarked(Cluster{}.whyUnmet(job.Need{Job: "fetch", On: c.on}, c.latest)); got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}

@@ -5,9 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -18,12 +19,12 @@ const maxOutputLines = 15
 // last is the most telling. It is the [api.Excerpt] of the first unsuccessful slot with output, or else the end of that
 // output. It returns "" if there is none. It uses what the state keeps, which any caller with the role read may see.
 // x may be nil, and job is zero if it is unknown.
-func LastLines(x *orrerypb.ExecutionRecord, job orrery.Job) string {
+func LastLines(x *orrerypb.ExecutionRecord, job job.Job) string {
 	return SlotLines(explainedSlot(x, job), job)
 }
 
 // explainedSlot returns the first slot that has an excerpt, or nil.
-func explainedSlot(x *orrerypb.ExecutionRecord, job orrery.Job) *orrerypb.SlotRecord {
+func explainedSlot(x *orrerypb.ExecutionRecord, job job.Job) *orrerypb.SlotRecord {
 	for _, part := range x.GetSlots() {
 		if SlotLines(part, job) != "" {
 			return part
@@ -33,12 +34,14 @@ func explainedSlot(x *orrerypb.ExecutionRecord, job orrery.Job) *orrerypb.SlotRe
 }
 
 // SlotLines is [LastLines] for one member or item. part may be nil.
-func SlotLines(part *orrerypb.SlotRecord, job orrery.Job) string {
+func SlotLines(part *orrerypb.SlotRecord, job job.Job) string {
 	if len(part.GetAttempts()) == 0 {
 		return "" // it never started
 	}
 	last := part.GetAttempts()[len(part.GetAttempts())-1]
-	if !slices.Contains([]orrery.Outcome{orrery.OutcomeFailed, orrery.OutcomeLost}, orrery.Outcome(last.GetOutcome())) {
+	if !slices.Contains(
+		[]execution.Outcome{execution.OutcomeFailed, execution.OutcomeLost}, execution.Outcome(last.GetOutcome()),
+	) {
 		return ""
 	}
 	if isAllSaid(last, job) {
@@ -48,7 +51,7 @@ func SlotLines(part *orrerypb.SlotRecord, job orrery.Job) string {
 	if text == "" {
 		text = api.PlainLines(spool.Written(last.GetResult().GetOutput()))
 	}
-	if orrery.Reason(last.GetReason()) == orrery.ReasonExit &&
+	if execution.Reason(last.GetReason()) == execution.ReasonExit &&
 		text == fmt.Sprintf("exit status %d", last.GetResult().GetExitCode()) {
 		return "" // the explanation already has the exit code
 	}
@@ -57,7 +60,7 @@ func SlotLines(part *orrerypb.SlotRecord, job orrery.Job) string {
 }
 
 // setOutput adds the excerpt of a slot, which may be nil, to an explanation.
-func setOutput(w *api.Why, part *orrerypb.SlotRecord, job orrery.Job) {
+func setOutput(w *api.Why, part *orrerypb.SlotRecord, job job.Job) {
 	w.Output = SlotLines(part, job)
 	if w.Output != "" {
 		w.IsResponse = api.WrongResponse(part.GetAttempts()[len(part.GetAttempts())-1]) != ""

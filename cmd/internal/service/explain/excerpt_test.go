@@ -4,8 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -26,18 +27,18 @@ func TestAFailureIsDescribedByItsExcerpt(t *testing.T) {
 		{"answered 200 OK: expected 201; output:\nok", "", false, "HTTP 200 OK: expected 201", "HTTP 200: ok"},
 		{`response does not match "ok"; output:` + "\nbad", "", false, `response does not match "ok"`, "bad"},
 	} {
-		failed, exit := uint32(orrery.OutcomeFailed), string(orrery.ReasonExit)
+		failed, exit := uint32(execution.OutcomeFailed), string(execution.ReasonExit)
 		a := &orrerypb.AttemptRecord{N: 1, Member: "m1", Outcome: failed, Reason: exit, Result: &orrerypb.Result{
 			Reason: exit, ExitCode: 1, Output: []byte(c.output), Excerpt: []byte(c.excerpt), Truncated: c.truncated,
 		}}
 		x := &orrerypb.ExecutionRecord{Slots: []*orrerypb.SlotRecord{{N: 1, Attempts: []*orrerypb.AttemptRecord{a}}}}
-		if got := LastLines(x, orrery.Job{}); got != c.lines {
+		if got := LastLines(x, job.Job{}); got != c.lines {
 			t.Errorf("%q: the excerpt is %q, want %q", c.output, got, c.lines)
 		}
 		if got := api.Slots(x)[0]; got.Ending() != c.ending || got.Output != c.output {
 			t.Errorf("%q: the ending is %q, want %q; the output is %q", c.output, got.Ending(), c.ending, got.Output)
 		}
-		if got := describeFailure(a, orrery.Job{}); !strings.HasSuffix(got, c.ending) {
+		if got := describeFailure(a, job.Job{}); !strings.HasSuffix(got, c.ending) {
 			t.Errorf("%q: why says %q, want %q", c.output, got, c.ending)
 		}
 	}

@@ -7,13 +7,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/gate"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -67,12 +69,12 @@ func ruleOf(field string, value any, isDefault bool) rule {
 
 // FromRecord explains an execution from its record alone, without current members or the audit log. job is the
 // version that the execution was created from.
-func FromRecord(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
+func FromRecord(r *orrerypb.ExecutionRecord, job job.Job) api.Why {
 	return finish(Cluster{}.describe(r, job))
 }
 
 // describe explains an execution from its record, its version of the job and the current members. Its text has marks.
-func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
+func (c Cluster) describe(r *orrerypb.ExecutionRecord, job job.Job) api.Why {
 	w := api.Why{Execution: api.FormatID(r.GetId()), JobName: r.GetJobName(), State: api.StateOf(r)}
 	c = c.about(r)
 	where, paused := c.placement(job), c.drainPaused()
@@ -94,7 +96,7 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 		w.Text = "Nothing was started: " + r.GetProblem() + "."
 	case lacking != "":
 		w.Text = lacking
-	case orrery.Outcome(r.GetOutcome()) == orrery.OutcomeSkipped:
+	case execution.Outcome(r.GetOutcome()) == execution.OutcomeSkipped:
 		w.Text, decided = whySkipped(r, job)
 	case r.GetElsewhere() && (r.GetReady() || len(r.GetSlots()) > 0):
 		w.Text, decided = whyElsewhere(r, job)
@@ -108,31 +110,31 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 		w.Text = "It is waiting for " + awaited(r) + "."
 	case wait == gate.ForOverlap, wait == gate.ForBackfill:
 		w.Text, decided = whyQueued(r, job)
-	case r.GetBlocker() != 0 && orrery.Reason(r.GetReason()) == orrery.ReasonUser:
+	case r.GetBlocker() != 0 && execution.Reason(r.GetReason()) == execution.ReasonUser:
 		w.Text = "It never started: its backfill stopped at the failure of " + formatExecution(r.GetBlocker()) + "."
 	case work.CancelledParent(r) != nil:
 		w.Text = fmt.Sprintf(
 			"It never started, because a user had cancelled %s, which finished before the cancel could reach it. "+
 				"To continue the chain: orrery execution retry %d.", work.CancelledParent(r).GetJob(), r.GetId())
-	case len(r.GetSlots()) == 0 && orrery.Reason(r.GetReason()) == orrery.ReasonRestored:
+	case len(r.GetSlots()) == 0 && execution.Reason(r.GetReason()) == execution.ReasonRestored:
 		w.Text = "It is not known whether it started," + because(r.GetReason(), "") + "."
 	case len(r.GetSlots()) == 0:
 		w.Text = "It never started" + because(r.GetReason(), "") + "."
-		decided = ruleForReason(orrery.Reason(r.GetReason()), job)
+		decided = ruleForReason(execution.Reason(r.GetReason()), job)
 	default:
 		w.Text, decided = c.whySlots(r, job)
 		if c.hasNoAlternative(r, where) {
 			w.Place = "No other member matches the job."
 		}
 		lacks := c.lacksFile(r, job)
-		if lacks != "" && orrery.State(r.GetSlots()[0].GetState()) == orrery.StateBackoff {
+		if lacks != "" && execution.State(r.GetSlots()[0].GetState()) == execution.StateBackoff {
 			w.Text += " Its next attempt has to wait: " + lacks + "."
 		}
 	}
 	w.Text += c.pods.describe(r) + c.aboutOnlyPod(r, job) + c.aboutUnattended(job, r.GetSlots()...) + aboutLeftOut(r)
 	w.Rule = decided.text
 	w.RuleIsDefault = decided.isDefault
-	if r.GetPause() != "" && orrery.Outcome(r.GetOutcome()) != orrery.OutcomeSkipped {
+	if r.GetPause() != "" && execution.Outcome(r.GetOutcome()) != execution.OutcomeSkipped {
 		w.Text += " After this failure, pause_after began the pause " +
 			r.GetPause() + ", which lasts until an execution succeeds or it is resumed."
 	}
@@ -163,15 +165,15 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 
 // isLimitedBy reports whether more members would make a difference to an execution: it is for all of them, or
 // waits for one.
-func isLimitedBy(r *orrerypb.ExecutionRecord, where orrery.Placement) bool {
-	inBackoff := func(s *orrerypb.SlotRecord) bool { return orrery.State(s.GetState()) == orrery.StateBackoff }
+func isLimitedBy(r *orrerypb.ExecutionRecord, where placement.Placement) bool {
+	inBackoff := func(s *orrerypb.SlotRecord) bool { return execution.State(s.GetState()) == execution.StateBackoff }
 	return where.Count() != 1 || WaitsForMember(r) || slices.ContainsFunc(r.GetSlots(), inBackoff)
 }
 
 // whyUnplaced explains why an execution waits for a member. paused has a phrase for each member in a pause; these
 // count as draining.
 func (c Cluster) whyUnplaced(
-	where orrery.Placement, paused map[string]string,
+	where placement.Placement, paused map[string]string,
 ) (sentence string, members []api.MemberWhy) {
 	for _, m := range c.Members {
 		if !m.Remote.Takes(where) { // there may be hundreds, and the sentence names one that comes close
@@ -196,7 +198,7 @@ func (c Cluster) whyUnplaced(
 
 // JobThen returns the version of the job that an execution was created from, or the current one if that version
 // is no longer kept.
-func JobThen(v *orrerypb.JobView, x *orrerypb.ExecutionRecord) orrery.Job {
+func JobThen(v *orrerypb.JobView, x *orrerypb.ExecutionRecord) job.Job {
 	record := v.GetRecord()
 	for _, former := range v.GetFormer() {
 		if former.GetUid() == x.GetUid() && former.GetVersion() == x.GetJobVersion() {
@@ -208,59 +210,59 @@ func JobThen(v *orrerypb.JobView, x *orrerypb.ExecutionRecord) orrery.Job {
 
 // endedUnplaced reports whether an execution ended unassigned, possibly because no member matched.
 func endedUnplaced(r *orrerypb.ExecutionRecord) bool {
-	reason := orrery.Reason(r.GetReason())
-	return orrery.State(r.GetState()) == orrery.StateClosed && len(r.GetSlots()) == 0 &&
-		(reason == orrery.ReasonUnplaced || reason == orrery.ReasonStartDeadline)
+	reason := execution.Reason(r.GetReason())
+	return execution.State(r.GetState()) == execution.StateClosed && len(r.GetSlots()) == 0 &&
+		(reason == execution.ReasonUnplaced || reason == execution.ReasonStartDeadline)
 }
 
 // hasNoAlternative reports whether an execution runs on an unresponsive member and no other member matches its job.
-func (c Cluster) hasNoAlternative(r *orrerypb.ExecutionRecord, where orrery.Placement) bool {
+func (c Cluster) hasNoAlternative(r *orrerypb.ExecutionRecord, where placement.Placement) bool {
 	slots := r.GetSlots()
 	return len(slots) == 1 && c.silent(slots[0]) &&
-		!slices.ContainsFunc(c.Members, func(m orrery.Candidate) bool { return where.Against(m) == "" })
+		!slices.ContainsFunc(c.Members, func(m placement.Candidate) bool { return where.Against(m) == "" })
 }
 
 // whyQueued explains an execution that waits for other executions of its job.
-func whyQueued(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, decided rule) {
+func whyQueued(r *orrerypb.ExecutionRecord, j job.Job) (sentence string, decided rule) {
 	sentence = "It is waiting for an earlier execution of the job to end"
-	decided = concurrencyRule(job)
-	switch kind := orrery.CauseKind(r.GetCause()); {
+	decided = concurrencyRule(j)
+	switch kind := execution.CauseKind(r.GetCause()); {
 	case r.GetBackfill() != 0:
 		return "It is waiting for its turn: the job's other executions go first, " +
 				"and so do earlier executions of its backfill.",
 			rule{}
 	case r.GetReplacing() != 0:
 		return "It is waiting for " + formatExecution(r.GetReplacing()) + ", which it replaces, to end.", decided
-	case isOwedInChain(r) && (job.Overlap == orrery.OverlapSkip || job.Overlap == orrery.OverlapReplace):
+	case isOwedInChain(r) && (j.Overlap == job.OverlapSkip || j.Overlap == job.OverlapReplace):
 		differences := "dates or parameter values"
-		if job.Each.From != "" {
+		if j.Each.From != "" {
 			differences = "dates, parameter values or items"
 		}
 		return sentence + ": the two have different " + differences + ", so overlap does not skip or replace " +
 			"either of them.", decided
-	case decided != overlapRule(job) || job.Overlap != orrery.OverlapAllow:
-	case kind == orrery.CauseChain && job.Each.From != "":
+	case decided != overlapRule(j) || j.Overlap != job.OverlapAllow:
+	case kind == execution.CauseChain && j.Each.From != "":
 		return "It is waiting for the job's execution in another chain to end: " +
 			"the two share items, and each of those runs only once.", rule{}
-	case kind == orrery.CauseCatchUp:
-		return sentence + ": missed due times run one at a time.", misfireRule(job)
-	case kind == orrery.CauseRepair:
+	case kind == execution.CauseCatchUp:
+		return sentence + ": missed due times run one at a time.", misfireRule(j)
+	case kind == execution.CauseRepair:
 		return sentence + ": repairs run one at a time.", rule{}
-	case kind == orrery.CauseBackfill:
+	case kind == execution.CauseBackfill:
 		return sentence + ": the due times of a backfill run one at a time.", rule{}
 	}
 	return sentence + ".", decided
 }
 
 func isOwedInChain(r *orrerypb.ExecutionRecord) bool {
-	return r.GetOwed() && orrery.CauseKind(r.GetCause()) == orrery.CauseChain
+	return r.GetOwed() && execution.CauseKind(r.GetCause()) == execution.CauseChain
 }
 
 // minDelay is the shortest delay that an explanation mentions.
 const minDelay = time.Second
 
 // whyLate explains the delay between the due time and the first start, or returns "" if it is negligible.
-func (c Cluster) whyLate(r *orrerypb.ExecutionRecord, job orrery.Job) string {
+func (c Cluster) whyLate(r *orrerypb.ExecutionRecord, job job.Job) string {
 	due, created := wire.Time(r.GetDueNs()), wire.Time(r.GetCreatedNs())
 	started := wire.Time(r.GetStartedNs())
 	switch early := due.Sub(started); {
@@ -316,82 +318,82 @@ func because(reason, member string) string {
 	if reason == "" {
 		return ""
 	}
-	return ": " + api.DescribeReason(orrery.Reason(reason), member)
+	return ": " + api.DescribeReason(execution.Reason(reason), member)
 }
 
-func overlapRule(job orrery.Job) rule {
-	return ruleOf("overlap", job.Overlap, job.Overlap == orrery.OverlapAllow)
+func overlapRule(j job.Job) rule {
+	return ruleOf("overlap", j.Overlap, j.Overlap == job.OverlapAllow)
 }
 
-func misfireRule(job orrery.Job) rule {
-	return ruleOf("misfire", job.Misfire, job.Misfire == orrery.MisfireOnce)
+func misfireRule(job job.Job) rule {
+	return ruleOf("misfire", job.Misfire, job.Misfire == schedule.MisfireOnce)
 }
 
-func onLostRule(job orrery.Job) rule {
-	return ruleOf("on_lost", job.OnLost, job.OnLost == jobs.DefaultOnLost(&job))
+func onLostRule(j job.Job) rule {
+	return ruleOf("on_lost", j.OnLost, j.OnLost == job.DefaultOnLost(&j))
 }
 
-func retriesRule(job orrery.Job) rule { return ruleOf("retries", job.Retry.Max, job.Retry.Max == 0) }
+func retriesRule(job job.Job) rule { return ruleOf("retries", job.Retry.Max, job.Retry.Max == 0) }
 
 // concurrencyRule returns the field that limits concurrent executions of a job.
-func concurrencyRule(job orrery.Job) rule {
+func concurrencyRule(j job.Job) rule {
 	switch {
-	case job.Overlap != orrery.OverlapAllow:
-	case job.Ephemeral: // otherwise two executions could succeed
+	case j.Overlap != job.OverlapAllow:
+	case j.Ephemeral: // otherwise two executions could succeed
 		return ruleOf("ephemeral", true, false)
-	case job.MaxParallel > 0:
-		return ruleOf("max_parallel", job.MaxParallel, false)
+	case j.MaxParallel > 0:
+		return ruleOf("max_parallel", j.MaxParallel, false)
 	}
-	return overlapRule(job)
+	return overlapRule(j)
 }
 
 // ruleForReason returns the field responsible for a reason, if there is one.
-func ruleForReason(reason orrery.Reason, job orrery.Job) rule {
+func ruleForReason(reason execution.Reason, j job.Job) rule {
 	switch reason {
-	case orrery.ReasonDeadline:
+	case execution.ReasonDeadline:
 		return ruleOf(
 			"deadline",
-			job.WithDefaults(orrery.ClusterConfig{}).Deadline,
-			job.Elsewhere() && job.Deadline == 0,
+			j.WithDefaults(job.ClusterConfig{}).Deadline,
+			j.Elsewhere() && j.Deadline == 0,
 		)
-	case orrery.ReasonNoPing:
-		return ruleOf("start_deadline", job.WithDefaults(orrery.ClusterConfig{}).StartDeadline, job.StartDeadline == 0)
-	case orrery.ReasonStartDeadline:
-		return ruleOf("start_deadline", job.StartDeadline, false)
-	case orrery.ReasonTimeout:
-		if jobs.RunsPods(&job) && job.Timeout == 0 && job.ExecutorConfig["timeout"] == "" {
+	case execution.ReasonNoPing:
+		return ruleOf("start_deadline", j.WithDefaults(job.ClusterConfig{}).StartDeadline, j.StartDeadline == 0)
+	case execution.ReasonStartDeadline:
+		return ruleOf("start_deadline", j.StartDeadline, false)
+	case execution.ReasonTimeout:
+		if job.RunsPods(&j) && j.Timeout == 0 && j.ExecutorConfig["timeout"] == "" {
 			return rule{} // the cause names the limit, such as start_timeout
 		}
-		return timeoutRule(job)
-	case orrery.ReasonReplaced:
-		return overlapRule(job)
-	case orrery.ReasonOverlap:
-		return concurrencyRule(job)
-	case orrery.ReasonQueueFull:
-		if job.QueueKeep == orrery.QueueKeepLatest {
-			return ruleOf("queue_keep", job.QueueKeep, false)
+		return timeoutRule(j)
+	case execution.ReasonReplaced:
+		return overlapRule(j)
+	case execution.ReasonOverlap:
+		return concurrencyRule(j)
+	case execution.ReasonQueueFull:
+		if j.QueueKeep == job.QueueKeepLatest {
+			return ruleOf("queue_keep", j.QueueKeep, false)
 		}
-		return ruleOf("queue_limit", max(job.QueueLimit, 1), job.QueueLimit <= 1)
-	case orrery.ReasonMisfire, orrery.ReasonUnplaced:
-		return misfireRule(job)
-	case orrery.ReasonDisabled:
+		return ruleOf("queue_limit", max(j.QueueLimit, 1), j.QueueLimit <= 1)
+	case execution.ReasonMisfire, execution.ReasonUnplaced:
+		return misfireRule(j)
+	case execution.ReasonDisabled:
 		return ruleOf("disabled", true, false)
-	case orrery.ReasonEarly:
-		return ruleOf("starts_at", job.StartsAt.Format(time.RFC3339), false)
-	case orrery.ReasonOver:
-		if job.Ephemeral {
+	case execution.ReasonEarly:
+		return ruleOf("starts_at", j.StartsAt.Format(time.RFC3339), false)
+	case execution.ReasonOver:
+		if j.Ephemeral {
 			return ruleOf("ephemeral", true, false)
 		}
-		return expiryRule(job)
+		return expiryRule(j)
 	}
 	return rule{}
 }
 
 // timeoutRule returns the shorter of the job's timeout and its executor's.
-func timeoutRule(job orrery.Job) rule {
+func timeoutRule(job job.Job) rule {
 	const name = "timeout"
-	set, known := orrery.ExecutorOptions(job.Executor)
-	if known && slices.ContainsFunc(set.Options, func(o orrery.Option) bool { return o.Name == name }) {
+	set, known := option.OfExecutor(job.Executor)
+	if known && slices.ContainsFunc(set.Options, func(o option.Option) bool { return o.Name == name }) {
 		o := set.Read(job.ExecutorConfig)
 		limit := o.Duration(name)
 		if job.Timeout == 0 || (o.Has(name) && limit > 0 && limit < job.Timeout) {
@@ -402,26 +404,26 @@ func timeoutRule(job orrery.Job) rule {
 }
 
 // whySkipped explains why a due time or a request did not run.
-func whySkipped(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, decided rule) {
-	reason := orrery.Reason(r.GetReason())
+func whySkipped(r *orrerypb.ExecutionRecord, job job.Job) (sentence string, decided rule) {
+	reason := execution.Reason(r.GetReason())
 	decided = ruleForReason(reason, job)
 	sentence = "It was skipped because "
-	if r.GetElsewhere() && (reason == orrery.ReasonMisfire || reason == orrery.ReasonStartDeadline) {
+	if r.GetElsewhere() && (reason == execution.ReasonMisfire || reason == execution.ReasonStartDeadline) {
 		return sentence + "the cluster could not take pings at that time. Whether it ran is unknown.", rule{}
 	}
 	switch reason {
-	case orrery.ReasonNone:
+	case execution.ReasonNone:
 		return "It was skipped.", decided
-	case orrery.ReasonOverlap:
+	case execution.ReasonOverlap:
 		return sentence + formatExecution(r.GetBlocker()) + " of the job had not ended.", decided
-	case orrery.ReasonQueueFull:
+	case execution.ReasonQueueFull:
 		return sentence + "the job's queue was full.", decided
-	case orrery.ReasonUnmet:
+	case execution.ReasonUnmet:
 		if r.GetBackfill() == 0 {
 			decided = ruleOf("start_deadline", job.WaitLimit(), job.StartDeadline == 0)
 		}
 		return sentence + "it gave up waiting for " + awaited(r) + ".", decided
-	case orrery.ReasonReplaced:
+	case execution.ReasonReplaced:
 		if by := r.GetTakenOverBy(); by != 0 {
 			return sentence + formatExecution(by) + " has taken over its work.", rule{}
 		}
@@ -429,9 +431,9 @@ func whySkipped(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, d
 			return sentence + "a newer execution replaced it while it waited for " + awaited(r) + ".", rule{}
 		}
 		return sentence + "a newer execution replaced it.", decided
-	case orrery.ReasonMisfire:
+	case execution.ReasonMisfire:
 		last := wire.Time(max(r.GetDueNs(), r.GetSkippedToNs()))
-		if job.Misfire != orrery.MisfireSkip && job.MisfireWindow > 0 &&
+		if job.Misfire != schedule.MisfireSkip && job.MisfireWindow > 0 &&
 			wire.Time(r.GetCreatedNs()).Sub(last) > job.MisfireWindow {
 			return sentence +
 					"its due time was missed, and was too old to catch up on.", ruleOf(
@@ -439,14 +441,14 @@ func whySkipped(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, d
 				)
 		}
 		return sentence + "its due time was missed. " + describeCatchUp(job), decided
-	case orrery.ReasonPaused:
+	case execution.ReasonPaused:
 		if r.GetPause() != "" {
 			return sentence + "it was due in the pause " + r.GetPause() + ".", decided
 		}
 		return sentence + "the job was edited while the schedule was paused.", decided
-	case orrery.ReasonDisabled:
+	case execution.ReasonDisabled:
 		return sentence + "the job was disabled at the time.", decided
-	case orrery.ReasonPiledUp:
+	case execution.ReasonPiledUp:
 		if r.GetBlocker() == 0 {
 			return sentence +
 				fmt.Sprintf("a pause holds only the latest %d chained executions of a job.", gate.MaxHeld), decided
@@ -460,7 +462,7 @@ func whySkipped(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, d
 			"%d due times of the job were already waiting for resources. To let more wait, set start_deadline.",
 			gate.MaxInLine,
 		), decided
-	case orrery.ReasonStartDeadline:
+	case execution.ReasonStartDeadline:
 		if held := gate.Wait(r.GetHeld()); held != "" {
 			return sentence + "it could not start in time: " + describeHold(held, r.GetHeldBy()) + ".", decided
 		}
@@ -470,13 +472,13 @@ func whySkipped(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, d
 }
 
 // describeCatchUp describes which missed due times the job catches up on.
-func describeCatchUp(job orrery.Job) string {
-	switch job.Misfire {
-	case orrery.MisfireSkip:
+func describeCatchUp(j job.Job) string {
+	switch j.Misfire {
+	case schedule.MisfireSkip:
 		return "The job does not catch up on missed due times."
-	case orrery.MisfireAll:
+	case schedule.MisfireAll:
 		return fmt.Sprintf("The job catches up on the latest %d missed due times only.",
-			job.MisfirePolicy(orrery.ClusterConfig{}).Max)
+			j.MisfirePolicy(job.ClusterConfig{}).Max)
 	}
 	return "The job catches up on the latest missed due time only."
 }
@@ -485,12 +487,12 @@ func describeCatchUp(job orrery.Job) string {
 const maxSlotsExplained = 4
 
 // whySlots explains an execution that has been assigned to members.
-func (c Cluster) whySlots(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, decided rule) {
+func (c Cluster) whySlots(r *orrerypb.ExecutionRecord, job job.Job) (sentence string, decided rule) {
 	slots := r.GetSlots()
 	var parts []string
 	if len(slots) > maxSlotsExplained {
 		bad := slices.DeleteFunc(slices.Clone(slots), func(s *orrerypb.SlotRecord) bool {
-			return orrery.Outcome(s.GetOutcome()) == orrery.OutcomeSucceeded
+			return execution.Outcome(s.GetOutcome()) == execution.OutcomeSucceeded
 		})
 		parts = append(parts, fmt.Sprintf("It succeeded on %d of %d members.", len(slots)-len(bad), len(slots)))
 		slots = bad[:min(len(bad), maxSlotsExplained)]
@@ -510,98 +512,98 @@ func (c Cluster) whySlots(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence
 
 // whySlot explains the state of an execution on one member.
 func (c Cluster) whySlot(
-	r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, job orrery.Job,
+	r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, j job.Job,
 ) (sentence string, decided rule) {
 	if len(s.GetAttempts()) == 0 {
-		return whyUnstarted(r, s, job)
+		return whyUnstarted(r, s, j)
 	}
 	last := s.GetAttempts()[len(s.GetAttempts())-1]
 	// The job may have been deleted, or have fewer retries by now.
-	attempt := attemptCount{n: int(s.GetN()), of: max(int(s.GetN()), job.Retry.Max+1)}
-	ended := attempt.format("Attempt", "It") + " " + describeFailure(last, job)
-	cancelReason := orrery.Reason(r.GetCancelling())
-	switch orrery.State(s.GetState()) {
-	case orrery.StateRunning:
+	attempt := attemptCount{n: int(s.GetN()), of: max(int(s.GetN()), j.Retry.Max+1)}
+	ended := attempt.format("Attempt", "It") + " " + describeFailure(last, j)
+	cancelReason := execution.Reason(r.GetCancelling())
+	switch execution.State(s.GetState()) {
+	case execution.StateRunning:
 		if store.IsOrphaned(s) {
-			return "It " + describeOrphan(r, s.GetMember(), job) + ".", onLostRule(job)
+			return "It " + describeOrphan(r, s.GetMember(), j) + ".", onLostRule(j)
 		}
 		if cancelReason != "" {
 			sentence = fmt.Sprintf("It is being stopped on %s%s.", s.GetMember(), because(r.GetCancelling(), s.GetMember()))
 			if c.isSick(s.GetMember()) {
 				sentence += " That member is sick, so the command may already have ended. For the cause: orrery status."
 			}
-			return sentence, ruleForReason(cancelReason, job)
+			return sentence, ruleForReason(cancelReason, j)
 		}
 		if len(c.pods.of(r, s).causes) > 0 {
 			return fmt.Sprintf("It counts as running on %s%s, since %s, but is waiting for Kubernetes.",
 				s.GetMember(), attempt.format(", attempt", ""), formatNanos(last.GetAssignedNs())), rule{}
 		}
 		if c.silent(s) {
-			sentence, decided = c.whySilent(s, job)
+			sentence, decided = c.whySilent(s, j)
 		} else if c.isSick(s.GetMember()) {
 			return whyOnSickMember(s), rule{}
 		}
 		return fmt.Sprintf("It is running on %s%s, since %s%s.",
 			s.GetMember(), attempt.format(", attempt", ""), formatNanos(last.GetAssignedNs()), sentence), decided
-	case orrery.StateBackoff:
+	case execution.StateBackoff:
 		next := wire.Time(s.GetBackoffSetNs() + s.GetBackoffForNs())
 		if c.Now.After(next.Add(minDelay)) {
 			return fmt.Sprintf("%s; the next one has been waiting for a member since %s.",
-				ended, formatTime(next)), retriesRule(job)
+				ended, formatTime(next)), retriesRule(j)
 		}
-		return fmt.Sprintf("%s; the next attempt starts at %s.", ended, formatTime(next)), retriesRule(job)
+		return fmt.Sprintf("%s; the next attempt starts at %s.", ended, formatTime(next)), retriesRule(j)
 	}
-	switch outcome := orrery.Outcome(s.GetOutcome()); {
-	case outcome == orrery.OutcomeSucceeded:
+	switch outcome := execution.Outcome(s.GetOutcome()); {
+	case outcome == execution.OutcomeSucceeded:
 		return fmt.Sprintf("It succeeded on %s%s.", s.GetMember(), attempt.format(" with attempt", "")), rule{}
-	case cancelReason != "" && orrery.Reason(last.GetReason()) == orrery.ReasonRefused:
+	case cancelReason != "" && execution.Reason(last.GetReason()) == execution.ReasonRefused:
 		// Cancelled before the member accepted it.
-		return "It never started" + because(string(cancelReason), s.GetMember()) + ".", ruleForReason(cancelReason, job)
+		return "It never started" + because(string(cancelReason), s.GetMember()) + ".", ruleForReason(cancelReason, j)
 	case cancelReason != "" && last.GetReason() != string(cancelReason) &&
-		orrery.Outcome(last.GetOutcome()) != orrery.OutcomeNone:
+		execution.Outcome(last.GetOutcome()) != execution.OutcomeNone:
 		return fmt.Sprintf("%s; then %s.",
-			ended, api.DescribeReason(cancelReason, s.GetMember())), ruleForReason(cancelReason, job)
-	case cancelReason != "" || outcome == orrery.OutcomeCancelled:
+			ended, api.DescribeReason(cancelReason, s.GetMember())), ruleForReason(cancelReason, j)
+	case cancelReason != "" || outcome == execution.OutcomeCancelled:
 		reason := cmp.Or(string(cancelReason), r.GetReason())
 		return fmt.Sprintf("It was stopped on %s%s.",
-			s.GetMember(), because(reason, s.GetMember())), ruleForReason(orrery.Reason(reason), job)
-	case orrery.Reason(last.GetReason()) == orrery.ReasonParameters:
+			s.GetMember(), because(reason, s.GetMember())), ruleForReason(execution.Reason(reason), j)
+	case execution.Reason(last.GetReason()) == execution.ReasonParameters:
 		return "It did not start" + because(last.GetReason(), "") + ". That is never retried.", rule{}
 	case s.GetTakenOverBy() != 0:
 		return fmt.Sprintf("%s. It was not retried, because %s has taken over its work.",
 			ended, formatExecution(s.GetTakenOverBy())), rule{}
-	case s.GetFinal() && outcome == orrery.OutcomeFailed && int(s.GetN()) <= job.Retry.Max:
-		return ended + ". It had already ended as lost, so it was not retried.", onLostRule(job)
-	case outcome == orrery.OutcomeLost && job.OnLost == orrery.OnLostFail:
-		return ended + ".", onLostRule(job)
-	case job.OnLost == orrery.OnLostWait && isLostFor(s, orrery.ReasonShutdown):
-		return ended + ". Such an attempt is never retried automatically.", onLostRule(job)
-	case int(s.GetN()) <= job.Retry.Max && job.Retry.On != orrery.RetryOnAny:
-		return ended + ".", ruleOf("retry.on", job.Retry.On, false)
-	case outcome == orrery.OutcomeLost && int(s.GetN()) > job.Retry.Max:
-		return ended + ". No retries were left.", retriesRule(job)
-	case orrery.Reason(last.GetReason()) == orrery.ReasonTimeout:
-		return ended + ".", timeoutRule(job)
+	case s.GetFinal() && outcome == execution.OutcomeFailed && int(s.GetN()) <= j.Retry.Max:
+		return ended + ". It had already ended as lost, so it was not retried.", onLostRule(j)
+	case outcome == execution.OutcomeLost && j.OnLost == job.OnLostFail:
+		return ended + ".", onLostRule(j)
+	case j.OnLost == job.OnLostWait && isLostFor(s, execution.ReasonShutdown):
+		return ended + ". Such an attempt is never retried automatically.", onLostRule(j)
+	case int(s.GetN()) <= j.Retry.Max && j.Retry.On != job.RetryOnAny:
+		return ended + ".", ruleOf("retry.on", j.Retry.On, false)
+	case outcome == execution.OutcomeLost && int(s.GetN()) > j.Retry.Max:
+		return ended + ". No retries were left.", retriesRule(j)
+	case execution.Reason(last.GetReason()) == execution.ReasonTimeout:
+		return ended + ".", timeoutRule(j)
 	}
-	return ended + ".", retriesRule(job)
+	return ended + ".", retriesRule(j)
 }
 
 // whyUnstarted explains a slot that was assigned to a member but never started.
-func whyUnstarted(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, job orrery.Job) (sentence string, decided rule) {
-	if orrery.State(s.GetState()) != orrery.StateClosed && len(r.GetMembers()) > 0 {
+func whyUnstarted(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, job job.Job) (sentence string, decided rule) {
+	if execution.State(s.GetState()) != execution.StateClosed && len(r.GetMembers()) > 0 {
 		return "It is waiting for " + s.GetMember() + ", where it has to run.", rule{}
 	}
-	if orrery.State(s.GetState()) != orrery.StateClosed {
+	if execution.State(s.GetState()) != execution.StateClosed {
 		return "It is waiting for a member: " + s.GetMember() + " did not start it.", rule{}
 	}
 	reason := cmp.Or(r.GetCancelling(), r.GetReason())
-	return "It never started" + because(reason, s.GetMember()) + ".", ruleForReason(orrery.Reason(reason), job)
+	return "It never started" + because(reason, s.GetMember()) + ".", ruleForReason(execution.Reason(reason), job)
 }
 
 // silent reports whether an attempt runs on a member that is not alive.
 func (c Cluster) silent(s *orrerypb.SlotRecord) bool {
-	return len(c.Members) > 0 && orrery.State(s.GetState()) == orrery.StateRunning &&
-		!slices.ContainsFunc(c.Members, func(m orrery.Candidate) bool { return m.Member == s.GetMember() })
+	return len(c.Members) > 0 && execution.State(s.GetState()) == execution.StateRunning &&
+		!slices.ContainsFunc(c.Members, func(m placement.Candidate) bool { return m.Member == s.GetMember() })
 }
 
 // wasRemoved reports whether the silent member of a slot is a remote worker that is no longer listed.
@@ -610,7 +612,7 @@ func (c Cluster) wasRemoved(s *orrerypb.SlotRecord) bool {
 		return a.GetN() == s.GetN() && a.GetAdmission() != 0
 	})
 	return remote &&
-		!slices.ContainsFunc(c.Disconnected, func(m orrery.Candidate) bool { return m.Member == s.GetMember() })
+		!slices.ContainsFunc(c.Disconnected, func(m placement.Candidate) bool { return m.Member == s.GetMember() })
 }
 
 // isUnlisted reports whether the list of members is known, and lacks the member of a slot.
@@ -619,52 +621,52 @@ func (c Cluster) isUnlisted(s *orrerypb.SlotRecord) bool {
 }
 
 // whySilent describes what will happen to an attempt on a member that is not alive.
-func (c Cluster) whySilent(s *orrerypb.SlotRecord, job orrery.Job) (sentence string, decided rule) {
+func (c Cluster) whySilent(s *orrerypb.SlotRecord, j job.Job) (sentence string, decided rule) {
 	lostAfter := text.FormatDuration(c.Config.WithDefaults().LostAfter)
 	if c.wasRemoved(s) {
 		return fmt.Sprintf(", but %s was removed: the attempt will be declared lost within %s",
 			s.GetMember(), lostAfter), rule{}
 	}
 	// Gossip drops a member that was deleted, but also one that failed long ago. Only a deletion ends the wait.
-	if job.OnLost == orrery.OnLostWait && c.isUnlisted(s) {
+	if j.OnLost == job.OnLostWait && c.isUnlisted(s) {
 		return fmt.Sprintf(", but %s is no longer listed: if it was deleted, the attempt will be declared lost "+
-			"within %s; otherwise the job waits for it to return", s.GetMember(), lostAfter), onLostRule(job)
+			"within %s; otherwise the job waits for it to return", s.GetMember(), lostAfter), onLostRule(j)
 	}
 	sentence = fmt.Sprintf(", but %s does not respond", s.GetMember())
-	if job.OnLost == orrery.OnLostWait {
-		return sentence + ", and the job waits for it to return", onLostRule(job)
+	if j.OnLost == job.OnLostWait {
+		return sentence + ", and the job waits for it to return", onLostRule(j)
 	}
 	return sentence + fmt.Sprintf(": the attempt will be declared lost after %s without contact",
-		lostAfter), onLostRule(job)
+		lostAfter), onLostRule(j)
 }
 
 // Orphan says where the orphaned attempt of a member may run, and how its execution ends. The phrase follows the
 // execution's name. job is nil if it was deleted.
-func Orphan(r *orrerypb.ExecutionRecord, member string, job *orrerypb.JobView) string {
-	if job == nil {
-		return describeOrphan(r, member, orrery.Job{OnLost: orrery.OnLostWait}) // a cancel is right for any job
+func Orphan(r *orrerypb.ExecutionRecord, member string, view *orrerypb.JobView) string {
+	if view == nil {
+		return describeOrphan(r, member, job.Job{OnLost: job.OnLostWait}) // a cancel is right for any job
 	}
-	return describeOrphan(r, member, JobThen(job, r))
+	return describeOrphan(r, member, JobThen(view, r))
 }
 
-func describeOrphan(r *orrerypb.ExecutionRecord, member string, job orrery.Job) string {
+func describeOrphan(r *orrerypb.ExecutionRecord, member string, j job.Job) string {
 	where, first := "on", "make sure that machine is off"
-	if jobs.RunsPods(&job) {
+	if job.RunsPods(&j) {
 		where, first = "as a pod of", "a server or worker with that namespace reports the pod's end; if kubectl get pods shows none"
 	}
 	phrase := fmt.Sprintf("may still run %s the machine that was formerly named %s: ", where, member)
-	if job.OnLost != orrery.OnLostWait {
+	if j.OnLost != job.OnLostWait {
 		return phrase + "it counts as lost when that machine's lease expires"
 	}
 	return phrase + fmt.Sprintf("%s, then run orrery execution cancel %d", first, r.GetId())
 }
 
 // whyRetried explains why a running or successful attempt is a retry.
-func whyRetried(s *orrerypb.SlotRecord, job orrery.Job) []string {
+func whyRetried(s *orrerypb.SlotRecord, job job.Job) []string {
 	all := s.GetAttempts()
 	if len(all) < 2 ||
-		(orrery.State(s.GetState()) != orrery.StateRunning &&
-			orrery.Outcome(s.GetOutcome()) != orrery.OutcomeSucceeded) {
+		(execution.State(s.GetState()) != execution.StateRunning &&
+			execution.Outcome(s.GetOutcome()) != execution.OutcomeSucceeded) {
 		return nil
 	}
 	before, last := all[len(all)-2], all[len(all)-1]
@@ -678,12 +680,12 @@ func whyRetried(s *orrerypb.SlotRecord, job orrery.Job) []string {
 func capitalize(sentence string) string { return strings.ToUpper(sentence[:1]) + sentence[1:] }
 
 // describeFailure describes how and where an unsuccessful attempt ended.
-func describeFailure(a *orrerypb.AttemptRecord, job orrery.Job) string {
+func describeFailure(a *orrerypb.AttemptRecord, job job.Job) string {
 	if text := describePodFailure(a, job); text != "" {
 		return text
 	}
 	switch {
-	case orrery.Outcome(a.GetOutcome()) == orrery.OutcomeLost:
+	case execution.Outcome(a.GetOutcome()) == execution.OutcomeLost:
 		return "was lost" + because(a.GetReason(), a.GetMember()) + aboutUnseenEnd(a, job)
 	case work.CallNotSent(a):
 		return "failed on " + a.GetMember() + " before its call was sent"
@@ -693,9 +695,9 @@ func describeFailure(a *orrerypb.AttemptRecord, job orrery.Job) string {
 		return "failed on " + a.GetMember() + " with " + api.WrongResponse(a)
 	case api.WrongResponse(a) != "":
 		return "failed on " + a.GetMember() + " because the " + api.WrongResponse(a)
-	case orrery.Reason(a.GetReason()) == orrery.ReasonExit:
+	case execution.Reason(a.GetReason()) == execution.ReasonExit:
 		return fmt.Sprintf("failed on %s with exit code %d", a.GetMember(), a.GetResult().GetExitCode())
-	case orrery.Reason(a.GetReason()) == orrery.ReasonTimeout:
+	case execution.Reason(a.GetReason()) == execution.ReasonTimeout:
 		return fmt.Sprintf("timed out on %s", a.GetMember())
 	}
 	return "failed on " + a.GetMember() + because(a.GetReason(), a.GetMember())

@@ -6,38 +6,41 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 func TestExplain(t *testing.T) {
 	due := time.Date(2026, 12, 1, 3, 0, 0, 0, time.UTC)
 	at := func(s int) int64 { return due.Add(time.Duration(s) * time.Second).UnixNano() }
-	job := orrery.Job{
+	job := job.Job{
 		Name:          "a",
 		Executor:      "shell",
-		Overlap:       orrery.OverlapSkip,
-		Retry:         orrery.Retry{Max: 2},
+		Overlap:       job.OverlapSkip,
+		Retry:         job.Retry{Max: 2},
 		StartDeadline: 5 * time.Second,
 		Tags:          map[string]string{"role": "db"},
 	}
 	const drains = "every matching member is draining: h3."
-	members := []orrery.Candidate{
+	members := []placement.Candidate{
 		{Member: "h1", Tags: map[string]string{"role": "web"}},
 		{Member: "h2", Tags: map[string]string{"role": "db"}, Executors: []string{"http"}},
 		{Member: "h3", Tags: map[string]string{"role": "db"}, Drains: true},
 	}
-	skipped := func(reason orrery.Reason) *orrerypb.ExecutionRecord {
+	skipped := func(reason execution.Reason) *orrerypb.ExecutionRecord {
 		return &orrerypb.ExecutionRecord{
 			Id:      7,
-			State:   uint32(orrery.StateClosed),
-			Outcome: uint32(orrery.OutcomeSkipped),
+			State:   uint32(execution.StateClosed),
+			Outcome: uint32(execution.OutcomeSkipped),
 			Reason:  string(reason),
 			Blocker: 5,
 		}
 	}
-	slot := func(state orrery.State, outcome orrery.Outcome, a *orrerypb.AttemptRecord) *orrerypb.ExecutionRecord {
+	slot := func(state execution.State, outcome execution.Outcome, a *orrerypb.AttemptRecord) *orrerypb.ExecutionRecord {
 		a.AssignedNs = at(1)
 		a.N = 2
 		a.Member = "h1"
@@ -56,7 +59,7 @@ func TestExplain(t *testing.T) {
 			}},
 		}
 	}
-	late := slot(orrery.StateClosed, orrery.OutcomeSucceeded, &orrerypb.AttemptRecord{})
+	late := slot(execution.StateClosed, execution.OutcomeSucceeded, &orrerypb.AttemptRecord{})
 	late.DueNs = at(0)
 	late.CreatedNs = at(40)
 	late.StartedNs = at(48)
@@ -66,13 +69,13 @@ func TestExplain(t *testing.T) {
 			Member:     "h2",
 			AssignedNs: at(45),
 			EndedNs:    at(50),
-			Outcome:    uint32(orrery.OutcomeFailed),
+			Outcome:    uint32(execution.OutcomeFailed),
 			Reason:     "exit",
 			Result:     &orrerypb.Result{ExitCode: 3},
 		},
 		{N: 2, Member: "h1", AssignedNs: at(80)},
 	}
-	shortly := slot(orrery.StateClosed, orrery.OutcomeSucceeded, &orrerypb.AttemptRecord{})
+	shortly := slot(execution.StateClosed, execution.OutcomeSucceeded, &orrerypb.AttemptRecord{})
 	shortly.DueNs = at(0)
 	shortly.CreatedNs = at(0) + 9e8
 	shortly.StartedNs = at(0) + 18e8
@@ -81,15 +84,15 @@ func TestExplain(t *testing.T) {
 		text, rule string
 	}{
 		"unplaced": {
-			skipped(orrery.ReasonUnplaced),
+			skipped(execution.ReasonUnplaced),
 			"It was skipped because no matching member was available in time. Now " + drains,
 			"misfire: once (default)",
 		},
 		"start deadline": {
 			&orrerypb.ExecutionRecord{
 				Id:      7,
-				State:   uint32(orrery.StateClosed),
-				Outcome: uint32(orrery.OutcomeFailed),
+				State:   uint32(execution.StateClosed),
+				Outcome: uint32(execution.OutcomeFailed),
 				Reason:  "start_deadline",
 			},
 			"It never started: it could not start before its start_deadline. Now " + drains,
@@ -98,13 +101,13 @@ func TestExplain(t *testing.T) {
 		"waits for a member": {&orrerypb.ExecutionRecord{Id: 7, Ready: true},
 			"It is waiting for a member: " + drains, ""},
 		"a backfill waits": {
-			&orrerypb.ExecutionRecord{Id: 7, Cause: uint32(orrery.CauseBackfill)},
+			&orrerypb.ExecutionRecord{Id: 7, Cause: uint32(execution.CauseBackfill)},
 			"It is waiting for an earlier execution of the job to end.",
 			"overlap: skip",
 		},
 		"backs off": {
-			slot(orrery.StateBackoff, 0, &orrerypb.AttemptRecord{
-				Outcome: uint32(orrery.OutcomeFailed),
+			slot(execution.StateBackoff, 0, &orrerypb.AttemptRecord{
+				Outcome: uint32(execution.OutcomeFailed),
 				Reason:  "exit",
 				Result:  &orrerypb.Result{ExitCode: 3},
 			}),
@@ -138,27 +141,27 @@ func TestExplain(t *testing.T) {
 
 // The rule names the field of the job, and whether it has the default.
 func TestDecidingRule(t *testing.T) {
-	said := orrery.Job{
-		Overlap:       orrery.OverlapQueue,
+	said := job.Job{
+		Overlap:       job.OverlapQueue,
 		QueueLimit:    5,
-		Misfire:       orrery.MisfireAll,
+		Misfire:       schedule.MisfireAll,
 		StartDeadline: time.Minute,
 	}
-	for reason, want := range map[orrery.Reason][2]string{
-		orrery.ReasonOverlap:       {"overlap: queue", "overlap: allow, by default"},
-		orrery.ReasonReplaced:      {"overlap: queue", "overlap: allow, by default"},
-		orrery.ReasonQueueFull:     {"queue_limit: 5", "queue_limit: 1, by default"},
-		orrery.ReasonDisabled:      {"disabled: true", "disabled: true"},
-		orrery.ReasonMisfire:       {"misfire: all", "misfire: once, by default"},
-		orrery.ReasonUnplaced:      {"misfire: all", "misfire: once, by default"},
-		orrery.ReasonStartDeadline: {"start_deadline: 1m", "start_deadline: 0s"},
-		orrery.ReasonPaused:        {},
-		orrery.ReasonDeleted:       {},
+	for reason, want := range map[execution.Reason][2]string{
+		execution.ReasonOverlap:       {"overlap: queue", "overlap: allow, by default"},
+		execution.ReasonReplaced:      {"overlap: queue", "overlap: allow, by default"},
+		execution.ReasonQueueFull:     {"queue_limit: 5", "queue_limit: 1, by default"},
+		execution.ReasonDisabled:      {"disabled: true", "disabled: true"},
+		execution.ReasonMisfire:       {"misfire: all", "misfire: once, by default"},
+		execution.ReasonUnplaced:      {"misfire: all", "misfire: once, by default"},
+		execution.ReasonStartDeadline: {"start_deadline: 1m", "start_deadline: 0s"},
+		execution.ReasonPaused:        {},
+		execution.ReasonDeleted:       {},
 	} {
-		for i, job := range []orrery.Job{said, {}} {
+		for i, job := range []job.Job{said, {}} {
 			w := FromRecord(&orrerypb.ExecutionRecord{
-				State:   uint32(orrery.StateClosed),
-				Outcome: uint32(orrery.OutcomeSkipped),
+				State:   uint32(execution.StateClosed),
+				Outcome: uint32(execution.OutcomeSkipped),
 				Reason:  string(reason),
 			}, job)
 			if w.RuleIsDefault {
@@ -169,12 +172,12 @@ func TestDecidingRule(t *testing.T) {
 			}
 		}
 	}
-	for misfire, want := range map[orrery.Misfire]string{
-		orrery.MisfireSkip: "does not catch up",
-		orrery.MisfireOnce: "the latest missed due time only.",
-		orrery.MisfireAll:  "the latest 10 missed due times only.",
+	for misfire, want := range map[schedule.Misfire]string{
+		schedule.MisfireSkip: "does not catch up",
+		schedule.MisfireOnce: "the latest missed due time only.",
+		schedule.MisfireAll:  "the latest 10 missed due times only.",
 	} {
-		if got := describeCatchUp(orrery.Job{Misfire: misfire, MisfireMax: 10}); !strings.Contains(got, want) {
+		if got := describeCatchUp(job.Job{Misfire: misfire, MisfireMax: 10}); !strings.Contains(got, want) {
 			t.Errorf("%s: %s, want %s", misfire, got, want)
 		}
 	}
@@ -186,35 +189,35 @@ func TestDecidingRuleOfAnAttempt(t *testing.T) {
 		return map[string]string{"command": "date", "timeout": timeout}
 	}
 	for want, c := range map[string]struct {
-		job     orrery.Job
-		outcome orrery.Outcome
-		reason  orrery.Reason
+		job     job.Job
+		outcome execution.Outcome
+		reason  execution.Reason
 	}{
 		"retry.on: lost": {
-			orrery.Job{Retry: orrery.Retry{Max: 2, On: orrery.RetryOnLost}}, orrery.OutcomeFailed, orrery.ReasonExit,
+			job.Job{Retry: job.Retry{Max: 2, On: job.RetryOnLost}}, execution.OutcomeFailed, execution.ReasonExit,
 		},
 		"retry.on: failure": {
-			orrery.Job{Retry: orrery.Retry{Max: 2, On: orrery.RetryOnFailure}}, orrery.OutcomeLost, orrery.ReasonSilent,
+			job.Job{Retry: job.Retry{Max: 2, On: job.RetryOnFailure}}, execution.OutcomeLost, execution.ReasonSilent,
 		},
 		"timeout: 1m": {
-			orrery.Job{Executor: "shell", Timeout: time.Minute, ExecutorConfig: shell("2m")},
-			orrery.OutcomeFailed,
-			orrery.ReasonTimeout,
+			job.Job{Executor: "shell", Timeout: time.Minute, ExecutorConfig: shell("2m")},
+			execution.OutcomeFailed,
+			execution.ReasonTimeout,
 		},
 		"executor_config.timeout: 30s": {
-			orrery.Job{Executor: "shell", Timeout: time.Minute, ExecutorConfig: shell("30s")},
-			orrery.OutcomeFailed,
-			orrery.ReasonTimeout,
+			job.Job{Executor: "shell", Timeout: time.Minute, ExecutorConfig: shell("30s")},
+			execution.OutcomeFailed,
+			execution.ReasonTimeout,
 		},
 		"executor_config.timeout: 30s by default": {
-			orrery.Job{Executor: "http"}, orrery.OutcomeFailed, orrery.ReasonTimeout,
+			job.Job{Executor: "http"}, execution.OutcomeFailed, execution.ReasonTimeout,
 		},
 		"timeout: 5s": {
-			orrery.Job{Executor: "gcppubsub", Timeout: 5 * time.Second}, orrery.OutcomeFailed, orrery.ReasonTimeout,
+			job.Job{Executor: "gcppubsub", Timeout: 5 * time.Second}, execution.OutcomeFailed, execution.ReasonTimeout,
 		},
 	} {
 		slot := &orrerypb.SlotRecord{
-			State:    uint32(orrery.StateClosed),
+			State:    uint32(execution.StateClosed),
 			Outcome:  uint32(c.outcome),
 			N:        1,
 			Member:   "h1",
@@ -238,19 +241,19 @@ func TestDecidingRuleOfAnAttempt(t *testing.T) {
 func TestExplainUnstartedSlot(t *testing.T) {
 	for want, x := range map[string]*orrerypb.ExecutionRecord{
 		"It never started: a user cancelled it.": {
-			State:      uint32(orrery.StateClosed),
-			Outcome:    uint32(orrery.OutcomeCancelled),
+			State:      uint32(execution.StateClosed),
+			Outcome:    uint32(execution.OutcomeCancelled),
 			Cancelling: "user",
 			Slots: []*orrerypb.SlotRecord{
-				{State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeCancelled), Member: "h1"},
+				{State: uint32(execution.StateClosed), Outcome: uint32(execution.OutcomeCancelled), Member: "h1"},
 			},
 		},
 		"It is waiting for a member: h1 did not start it.": {
-			State: uint32(orrery.StateBackoff),
-			Slots: []*orrerypb.SlotRecord{{State: uint32(orrery.StateBackoff), Member: "h1"}},
+			State: uint32(execution.StateBackoff),
+			Slots: []*orrerypb.SlotRecord{{State: uint32(execution.StateBackoff), Member: "h1"}},
 		},
 	} {
-		if got := FromRecord(x, orrery.Job{}).Text; got != want {
+		if got := FromRecord(x, job.Job{}).Text; got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
 	}
@@ -258,16 +261,16 @@ func TestExplainUnstartedSlot(t *testing.T) {
 
 // Only a few of many slots get a sentence.
 func TestExplainOnManyMembers(t *testing.T) {
-	x := &orrerypb.ExecutionRecord{State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeFailed)}
+	x := &orrerypb.ExecutionRecord{State: uint32(execution.StateClosed), Outcome: uint32(execution.OutcomeFailed)}
 	for i := range 100 {
 		slot := &orrerypb.SlotRecord{
-			State:    uint32(orrery.StateClosed),
-			Outcome:  uint32(orrery.OutcomeSucceeded),
+			State:    uint32(execution.StateClosed),
+			Outcome:  uint32(execution.OutcomeSucceeded),
 			N:        1,
 			Attempts: []*orrerypb.AttemptRecord{{}},
 		}
 		if i%50 == 7 {
-			slot.Outcome = uint32(orrery.OutcomeFailed)
+			slot.Outcome = uint32(execution.OutcomeFailed)
 			slot.Attempts[0] = &orrerypb.AttemptRecord{
 				Reason: "exit",
 				Member: fmt.Sprint("h", i),
@@ -277,7 +280,7 @@ func TestExplainOnManyMembers(t *testing.T) {
 		x.Slots = append(x.Slots, slot)
 	}
 	const want = "It succeeded on 98 of 100 members. Attempt 1 of 1 failed on h7 with exit code 3. Attempt 1 of 1 failed on h57 with exit code 3."
-	if got := FromRecord(x, orrery.Job{}).Text; got != want {
+	if got := FromRecord(x, job.Job{}).Text; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }
@@ -303,15 +306,15 @@ func TestJobThen(t *testing.T) {
 
 // Every reason has a sentence instead of its code.
 func TestEveryReasonIsExplained(t *testing.T) {
-	for _, reason := range orrery.Reasons {
+	for _, reason := range execution.Reasons {
 		if api.DescribeReason(reason, "m") == strings.ReplaceAll(string(reason), "_", " ") {
 			t.Errorf("reasons has no sentence for the reason %s", reason)
 		}
-		for _, outcome := range []orrery.Outcome{
-			orrery.OutcomeSkipped, orrery.OutcomeCancelled, orrery.OutcomeFailed, orrery.OutcomeLost,
+		for _, outcome := range []execution.Outcome{
+			execution.OutcomeSkipped, execution.OutcomeCancelled, execution.OutcomeFailed, execution.OutcomeLost,
 		} {
 			slot := &orrerypb.SlotRecord{
-				State:    uint32(orrery.StateClosed),
+				State:    uint32(execution.StateClosed),
 				Outcome:  uint32(outcome),
 				N:        1,
 				Member:   "h1",
@@ -320,11 +323,11 @@ func TestEveryReasonIsExplained(t *testing.T) {
 			for _, slots := range [][]*orrerypb.SlotRecord{nil, {slot}} {
 				w := FromRecord(&orrerypb.ExecutionRecord{
 					Id:      7,
-					State:   uint32(orrery.StateClosed),
+					State:   uint32(execution.StateClosed),
 					Outcome: uint32(outcome),
 					Reason:  string(reason),
 					Slots:   slots,
-				}, orrery.Job{})
+				}, job.Job{})
 				bare := strings.NewReplacer("its start_deadline", "", "its starts_at", "").Replace(w.Text)
 				if strings.ContainsAny(bare, "_()") || len(w.Text) < 30 || w.Execution != "7" {
 					t.Errorf("%s, %s: %s", outcome, reason, w.Text)
@@ -336,7 +339,7 @@ func TestEveryReasonIsExplained(t *testing.T) {
 
 // The lines come from the first slot that failed and wrote more than its exit status.
 func TestLastLinesOfAFailure(t *testing.T) {
-	part := func(outcome orrery.Outcome, reason orrery.Reason, output string) *orrerypb.SlotRecord {
+	part := func(outcome execution.Outcome, reason execution.Reason, output string) *orrerypb.SlotRecord {
 		return &orrerypb.SlotRecord{
 			Attempts: []*orrerypb.AttemptRecord{
 				{},
@@ -348,23 +351,23 @@ func TestLastLinesOfAFailure(t *testing.T) {
 			},
 		}
 	}
-	fine := part(orrery.OutcomeSucceeded, "", "fine")
-	silent := part(orrery.OutcomeFailed, orrery.ReasonExit, "exit status 3\n")
+	fine := part(execution.OutcomeSucceeded, "", "fine")
+	silent := part(execution.OutcomeFailed, execution.ReasonExit, "exit status 3\n")
 	for want, parts := range map[string][]*orrerypb.SlotRecord{
-		"": {fine, silent, part(orrery.OutcomeFailed, orrery.ReasonExit, " \n")},
+		"": {fine, silent, part(execution.OutcomeFailed, execution.ReasonExit, " \n")},
 		"disk full": {
 			fine,
 			silent,
-			part(orrery.OutcomeFailed, orrery.ReasonExit, "exit status 3; output:\ndisk full\n"),
-			part(orrery.OutcomeFailed, "", "later"),
+			part(execution.OutcomeFailed, execution.ReasonExit, "exit status 3; output:\ndisk full\n"),
+			part(execution.OutcomeFailed, "", "later"),
 		},
-		"exit status 3": {part(orrery.OutcomeFailed, orrery.ReasonTimeout, "exit status 3")},
-		"exit status 4": {part(orrery.OutcomeFailed, orrery.ReasonExit, "exit status 4")},
+		"exit status 3": {part(execution.OutcomeFailed, execution.ReasonTimeout, "exit status 3")},
+		"exit status 4": {part(execution.OutcomeFailed, execution.ReasonExit, "exit status 4")},
 		strings.Repeat("a\n", maxOutputLines-1) + "z": {
-			part(orrery.OutcomeLost, orrery.ReasonSilent, strings.Repeat("a\n", maxOutputLines)+"z\n"),
+			part(execution.OutcomeLost, execution.ReasonSilent, strings.Repeat("a\n", maxOutputLines)+"z\n"),
 		},
 	} {
-		if got := LastLines(&orrerypb.ExecutionRecord{Slots: parts}, orrery.Job{}); got != want {
+		if got := LastLines(&orrerypb.ExecutionRecord{Slots: parts}, job.Job{}); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}

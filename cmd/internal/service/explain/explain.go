@@ -14,9 +14,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/podwait"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -53,12 +58,12 @@ type State interface {
 type Cluster struct {
 	State        State // nil: only the record is known
 	Now          time.Time
-	Config       orrery.ClusterConfig // with the calendars
-	Pauses       orrery.Pauses        // all, including those that have ended
-	Paused       bool                 // the schedule is paused
-	Members      []orrery.Candidate   // alive members; none: unknown
-	Disconnected []orrery.Candidate   // remote workers
-	Failed       []orrery.Candidate   // other members that do not answer
+	Config       job.ClusterConfig     // with the calendars
+	Pauses       pause.Pauses          // all, including those that have ended
+	Paused       bool                  // the schedule is paused
+	Members      []placement.Candidate // alive members; none: unknown
+	Disconnected []placement.Candidate // remote workers
+	Failed       []placement.Candidate // other members that do not answer
 
 	Capacities map[string]int64 // of the cluster's resources
 
@@ -66,10 +71,10 @@ type Cluster struct {
 	IsListed func(member string) bool
 
 	// Scope returns the definition of a scope, or nil. It may be nil itself.
-	Scope func(name string) *orrery.Scope
+	Scope func(name string) *access.Scope
 
 	// Confine returns where and as whom a job may run, or nil. It may be nil itself.
-	Confine func(*orrery.Job) *orrery.Confinement
+	Confine func(*job.Job) *placement.Confinement
 
 	ID         string    // of the cluster, with the suffix of a recovery; "": unknown
 	RestoredAt time.Time // of its latest restore; zero: there was none, or it is unknown
@@ -90,7 +95,7 @@ func (c Cluster) Execution(r *orrerypb.ExecutionRecord) (api.Why, error) {
 // markedExecution is [Cluster.Execution] with the marks still in the text.
 func (c Cluster) markedExecution(r *orrerypb.ExecutionRecord) (api.Why, error) {
 	view, err := c.State.Job(r.GetJobName())
-	deleted := orrery.CodeOf(err) == orrery.NotFound
+	deleted := check.CodeOf(err) == check.NotFound
 	if err != nil && !deleted {
 		return api.Why{}, err
 	}
@@ -109,13 +114,15 @@ func (c Cluster) markedExecution(r *orrerypb.ExecutionRecord) (api.Why, error) {
 		why.RuleIsDefault = false
 		why.Place = ""
 	}
-	if orrery.Reason(r.GetCancelling()) == orrery.ReasonUser {
+	if execution.Reason(r.GetCancelling()) == execution.ReasonUser {
 		why.Text += c.cancelledBy(r)
 	}
-	if orrery.Reason(r.GetReason()) == orrery.ReasonMisfire || orrery.CauseKind(r.GetCause()) == orrery.CauseCatchUp {
+	if execution.Reason(r.GetReason()) == execution.ReasonMisfire ||
+		execution.CauseKind(r.GetCause()) == execution.CauseCatchUp {
 		why.Text += c.pausedAt(wire.Time(r.GetDueNs()))
 	}
-	if orrery.Reason(r.GetReason()) == orrery.ReasonPaused || orrery.CauseKind(r.GetCause()) == orrery.CauseCatchUp {
+	if execution.Reason(r.GetReason()) == execution.ReasonPaused ||
+		execution.CauseKind(r.GetCause()) == execution.CauseCatchUp {
 		why.Text += aboutPause(c.Pauses, job, wire.Time(r.GetDueNs()))
 	}
 	why.Text += c.aboutStuck(r)

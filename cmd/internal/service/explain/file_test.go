@@ -4,16 +4,18 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 func TestARunSaysThatItWaitsForItsFile(t *testing.T) {
-	c, job := Cluster{Members: []orrery.Candidate{{Member: "m1"}}}, orrery.Job{Name: "load"}
+	c, job := Cluster{Members: []placement.Candidate{{Member: "m1"}}}, job.Job{Name: "load"}
 	ready := &orrerypb.ExecutionRecord{Ready: true}
 	retry := &orrerypb.ExecutionRecord{
 		Slots: []*orrerypb.SlotRecord{
-			{State: uint32(orrery.StateBackoff), N: 1, Attempts: []*orrerypb.AttemptRecord{{N: 1}}},
+			{State: uint32(execution.StateBackoff), N: 1, Attempts: []*orrerypb.AttemptRecord{{N: 1}}},
 		},
 	}
 	for _, r := range []*orrerypb.ExecutionRecord{ready, retry} {

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -15,7 +15,7 @@ import (
 // This file is about the items of a run that an execution has no slot for, and about what to do next.
 
 // aboutOthers names the items of a run that were marked, and those that an execution leaves undone, in a sentence each.
-func (c Cluster) aboutOthers(r *orrerypb.ExecutionRecord, job orrery.Job) (sentences []string) {
+func (c Cluster) aboutOthers(r *orrerypb.ExecutionRecord, job job.Job) (sentences []string) {
 	add := func(heading string, rows []*orrerypb.ItemRow, advice string) {
 		if len(rows) > 0 {
 			sentences = append(sentences, heading+": "+api.ListItems(rows)+"."+advice)
@@ -36,12 +36,12 @@ func (c Cluster) aboutOthers(r *orrerypb.ExecutionRecord, job orrery.Job) (sente
 	return sentences
 }
 
-func followedName(job orrery.Job) string { return cmp.Or(jobs.Followed(&job), "the job before") }
+func followedName(j job.Job) string { return cmp.Or(job.Followed(&j), "the job before") }
 
 // canRetry reports whether an execution has ended, and is the latest of its run.
 func canRetry(r *orrerypb.ExecutionRecord) bool {
-	return orrery.State(r.GetState()) == orrery.StateClosed && r.GetRepairedBy() == 0 &&
-		orrery.Reason(cmp.Or(r.GetCancelling(), r.GetReason())) != orrery.ReasonDeleted
+	return execution.State(r.GetState()) == execution.StateClosed && r.GetRepairedBy() == 0 &&
+		execution.Reason(cmp.Or(r.GetCancelling(), r.GetReason())) != execution.ReasonDeleted
 }
 
 // toRetryItem returns a sentence, with a leading space, with the command that runs one item, or "" if it is too early
@@ -55,7 +55,7 @@ func toRetryItem(r *orrerypb.ExecutionRecord, row *orrerypb.ItemRow, purpose str
 
 // toGetAwaited returns a sentence, with a leading space, on the execution that has to succeed for the awaited items of
 // another, or "" if that is unknown.
-func (c Cluster) toGetAwaited(r *orrerypb.ExecutionRecord, job orrery.Job) string {
+func (c Cluster) toGetAwaited(r *orrerypb.ExecutionRecord, job job.Job) string {
 	if r.GetRepairedBy() != 0 {
 		return ""
 	}
@@ -76,9 +76,9 @@ func (c Cluster) toGetAwaited(r *orrerypb.ExecutionRecord, job orrery.Job) strin
 }
 
 // followedRun returns the latest execution of the run whose items an execution follows, or nil.
-func (c Cluster) followedRun(r *orrerypb.ExecutionRecord, job orrery.Job) *orrerypb.ExecutionRecord {
+func (c Cluster) followedRun(r *orrerypb.ExecutionRecord, j job.Job) *orrerypb.ExecutionRecord {
 	for _, parent := range r.GetParents() {
-		if parent.GetJob() == jobs.Followed(&job) {
+		if parent.GetJob() == job.Followed(&j) {
 			return c.LastRepair(c.peek(parent.GetExecution()))
 		}
 	}
@@ -107,7 +107,7 @@ func (c Cluster) toRepairItems(r *orrerypb.ExecutionRecord, p *api.Progress) (se
 }
 
 // whyRow explains an item without a slot. x is its element.
-func (c Cluster) whyRow(r *orrerypb.ExecutionRecord, row *orrerypb.ItemRow, x api.Execution, job orrery.Job) string {
+func (c Cluster) whyRow(r *orrerypb.ExecutionRecord, row *orrerypb.ItemRow, x api.Execution, job job.Job) string {
 	switch state := items.StateOf(row); {
 	case state == items.Awaited:
 		return "It had not succeeded in " + followedName(job) + ", so it did not start." + c.toGetAwaited(r, job)

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/gate"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -18,64 +18,64 @@ import (
 const maxFailuresNamed = 5
 
 // whyItems explains an execution that fans out over items or members.
-func (c Cluster) whyItems(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, decided rule) {
+func (c Cluster) whyItems(r *orrerypb.ExecutionRecord, j job.Job) (sentence string, decided rule) {
 	p, counts := api.ProgressOf(r), r.GetProgress()
 	if p.Total+p.Settled+p.Left+p.Awaited+p.Away == 0 {
 		return "It succeeded with nothing to do: its list is empty.", rule{}
 	}
 	parts := []string{capitalize(p.Text) + "."}
 	if names := p.NameFailures(maxFailuresNamed); names != "" {
-		parts, decided = append(parts, "Failed: "+names+"."), retriesRule(job)
+		parts, decided = append(parts, "Failed: "+names+"."), retriesRule(j)
 	}
-	if line := FirstPodFailure(r, job); line != "" {
+	if line := FirstPodFailure(r, j); line != "" {
 		parts = append(parts, "The first that failed: "+line+".")
 	}
-	reason := orrery.Reason(cmp.Or(r.GetCancelling(), r.GetReason()))
+	reason := execution.Reason(cmp.Or(r.GetCancelling(), r.GetReason()))
 	switch {
-	case r.GetCancelling() != "" || reason == orrery.ReasonDeadline || reason == orrery.ReasonDeleted:
-		parts, decided = append(parts, "It was stopped"+because(string(reason), "")+"."), ruleForReason(reason, job)
+	case r.GetCancelling() != "" || reason == execution.ReasonDeadline || reason == execution.ReasonDeleted:
+		parts, decided = append(parts, "It was stopped"+because(string(reason), "")+"."), ruleForReason(reason, j)
 	case counts.GetStopped() && p.Canary:
 		parts = append(parts, fmt.Sprintf("No more %ss were started, as the canary did not succeed.", p.Of))
-		decided = parallelRule(job)
+		decided = parallelRule(j)
 	case counts.GetStopped():
 		parts = append(parts, fmt.Sprintf("No more %ss were started after %s.",
-			p.Of, check.Plural(max(jobs.FailureLimit(&job, int(r.GetTotal())), 1), "failure")))
-		decided = stopAfterRule(job)
+			p.Of, check.Plural(max(job.FailureLimit(&j, int(r.GetTotal())), 1), "failure")))
+		decided = stopAfterRule(j)
 	case counts.GetHeld() != "" && p.Waiting > 0:
 		parts, decided = append(parts, whyItemsHeld(r)), rule{}
 	case counts.GetDue() > 0:
-		parts = append(parts, fmt.Sprintf("The next %s is waiting for %s.", p.Of, c.lackOfItems(r, job)))
+		parts = append(parts, fmt.Sprintf("The next %s is waiting for %s.", p.Of, c.lackOfItems(r, j)))
 		decided = rule{}
 	case counts.GetWaiting() > 0 && p.Canary:
 		parts = append(parts, "The others wait until the canary has succeeded.")
-		decided = parallelRule(job)
+		decided = parallelRule(j)
 	case counts.GetWaiting() > 0:
 		parts = append(parts, fmt.Sprintf("The others wait for their turn: %d at a time.", counts.GetParallel()))
-		decided = parallelRule(job)
+		decided = parallelRule(j)
 	}
 	if i := slices.IndexFunc(r.GetSlots(), c.silent); i >= 0 {
-		about, _ := c.whySilent(r.GetSlots()[i], job)
+		about, _ := c.whySilent(r.GetSlots()[i], j)
 		parts = append(parts, fmt.Sprintf("%s is running%s.", api.ExecutionID(r, i), about))
 	}
-	parts = slices.Concat(parts, c.aboutOthers(r, job), c.toRepairItems(r, p))
+	parts = slices.Concat(parts, c.aboutOthers(r, j), c.toRepairItems(r, p))
 	return strings.Join(parts, " "), decided
 }
 
-func parallelRule(job orrery.Job) rule {
-	if job.Parallel == (orrery.Parallel{}) {
+func parallelRule(j job.Job) rule {
+	if j.Parallel == (job.Parallel{}) {
 		return rule{}
 	}
-	if len(job.Canary) == 0 {
-		return ruleOf("parallel", job.Parallel, false)
+	if len(j.Canary) == 0 {
+		return ruleOf("parallel", j.Parallel, false)
 	}
 	steps := ""
-	for _, step := range job.Canary {
+	for _, step := range j.Canary {
 		steps += step.String() + ", "
 	}
-	return ruleOf("parallel", "["+steps+job.Parallel.String()+"]", false)
+	return ruleOf("parallel", "["+steps+j.Parallel.String()+"]", false)
 }
 
-func stopAfterRule(job orrery.Job) rule {
+func stopAfterRule(job job.Job) rule {
 	if job.StopAfterPercent != 0 {
 		return ruleOf("stop_after", fmt.Sprint(job.StopAfterPercent, "%"), false)
 	}
@@ -91,7 +91,7 @@ func whyItemsHeld(r *orrerypb.ExecutionRecord) string {
 }
 
 // lackOfItems returns what the slots lack that are due, as a noun phrase.
-func (c Cluster) lackOfItems(r *orrerypb.ExecutionRecord, job orrery.Job) string {
+func (c Cluster) lackOfItems(r *orrerypb.ExecutionRecord, job job.Job) string {
 	if !r.GetProgress().GetItems() {
 		return "its turn on a member that is full, paused or absent"
 	}
@@ -111,7 +111,7 @@ func (c Cluster) lackOfItems(r *orrerypb.ExecutionRecord, job orrery.Job) string
 // dueHomes returns the members that the items ask for which have their turn, and no attempt.
 func dueHomes(r *orrerypb.ExecutionRecord) (homes []string) {
 	for _, s := range r.GetSlots() {
-		if s.N == 0 && orrery.State(s.State) == orrery.StateBackoff && s.Item.GetHome() != "" {
+		if s.N == 0 && execution.State(s.State) == execution.StateBackoff && s.Item.GetHome() != "" {
 			homes = append(homes, s.Item.Home)
 		}
 	}
@@ -126,7 +126,7 @@ func (c Cluster) Item(r *orrerypb.ExecutionRecord, slot int) (api.Why, error) {
 		return api.Why{}, api.NoSuchPart(r, slot)
 	}
 	view, err := c.State.Job(r.GetJobName())
-	if err != nil && orrery.CodeOf(err) != orrery.NotFound {
+	if err != nil && check.CodeOf(err) != check.NotFound {
 		return api.Why{}, err
 	}
 	x := api.AllItems(r)[slot]
@@ -138,31 +138,31 @@ func (c Cluster) Item(r *orrerypb.ExecutionRecord, slot int) (api.Why, error) {
 	w := api.Why{Execution: x.ID, JobName: x.JobName, State: x.State, Wait: x.Wait}
 	setOutput(&w, s, job)
 	var decided rule
-	switch outcome := orrery.Outcome(s.GetOutcome()); {
+	switch outcome := execution.Outcome(s.GetOutcome()); {
 	case s == nil:
 		w.Text = c.whyRow(r, row, x, job)
-	case s.GetCancelling() && outcome == orrery.OutcomeNone:
+	case s.GetCancelling() && outcome == execution.OutcomeNone:
 		w.Text = "A user cancelled it individually, and it is being stopped on " + s.GetMember() + "."
-	case s.GetCancelling() && outcome == orrery.OutcomeCancelled:
+	case s.GetCancelling() && outcome == execution.OutcomeCancelled:
 		w.Text = "A user cancelled it individually." + toRetryItem(r, row, "To run it")
-	case len(s.GetAttempts()) > 0 && orrery.State(s.GetState()) != orrery.StateQueued:
+	case len(s.GetAttempts()) > 0 && execution.State(s.GetState()) != execution.StateQueued:
 		c = c.withPods(r, job)
 		w.Text, decided = c.whySlot(r, s, job)
 		w.Text = strings.Join(append([]string{w.Text}, whyRetried(s, job)...), " ")
 		w.Text += c.pods.of(r, s).describe(r) + c.aboutPod(r, job, slices.Index(r.GetSlots(), s)) + c.aboutUnattended(job, s)
-	case outcome == orrery.OutcomeSkipped && r.GetProgress().GetCanary():
+	case outcome == execution.OutcomeSkipped && r.GetProgress().GetCanary():
 		w.Text, decided = "It never started: the canary did not succeed.", parallelRule(job)
-	case outcome == orrery.OutcomeSkipped:
+	case outcome == execution.OutcomeSkipped:
 		w.Text, decided = "It never started"+because(x.Reason, "")+".", stopAfterRule(job)
-	case outcome == orrery.OutcomeLost:
+	case outcome == execution.OutcomeLost:
 		w.Text = "It never started: " + s.GetMember() + " was not available when its turn came."
-	case outcome != orrery.OutcomeNone:
+	case outcome != execution.OutcomeNone:
 		w.Text, decided = whyUnstarted(r, s, job)
 	case r.GetProgress().GetHeld() != "":
 		w.Text = whyItemsHeld(r)
-	case orrery.State(s.GetState()) == orrery.StateQueued && r.GetProgress().GetCanary():
+	case execution.State(s.GetState()) == execution.StateQueued && r.GetProgress().GetCanary():
 		w.Text, decided = "It is waiting until the canary has succeeded.", parallelRule(job)
-	case orrery.State(s.GetState()) == orrery.StateQueued:
+	case execution.State(s.GetState()) == execution.StateQueued:
 		w.Text, decided = fmt.Sprintf("It is waiting for its turn: %d run at a time, in the order of the list.",
 			r.GetProgress().GetParallel()), parallelRule(job)
 	case s.GetItem().GetHome() != "":

@@ -3,8 +3,8 @@ package explain
 import (
 	"fmt"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -15,7 +15,7 @@ func aboutLeftOut(r *orrerypb.ExecutionRecord) (text string) {
 		text = fmt.Sprintf(" It %s: away, drained, paused or too old for the job.", api.DescribeLeftOut(r))
 	}
 	lacking := items.Lacking(r)
-	if len(lacking) > 0 && r.GetRepairedBy() == 0 && orrery.Outcome(r.GetOutcome()) == orrery.OutcomeSucceeded {
+	if len(lacking) > 0 && r.GetRepairedBy() == 0 && execution.Outcome(r.GetOutcome()) == execution.OutcomeSucceeded {
 		text += fmt.Sprintf(" To run it on %s, without running downstream jobs again: orrery execution retry %d.",
 			api.ListNames(lacking), r.GetId())
 	}

@@ -4,9 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -52,7 +53,7 @@ func (c Cluster) Losses(r *orrerypb.ExecutionRecord) Losses {
 			if l.Away == "" && r.GetRepairedBy() == 0 && c.isLostInSilence(s) {
 				l.Away = s.GetMember()
 			}
-			if x == r && r.GetRepairedBy() == 0 && isLostFor(s, orrery.ReasonShutdown) {
+			if x == r && r.GetRepairedBy() == 0 && isLostFor(s, execution.ReasonShutdown) {
 				l.Deleted = s.GetMember()
 			}
 			for _, a := range s.GetAttempts() {
@@ -66,13 +67,13 @@ func (c Cluster) Losses(r *orrerypb.ExecutionRecord) Losses {
 // add keeps the first late result of each kind.
 func (l *Losses) add(x *orrerypb.ExecutionRecord, a *orrerypb.AttemptRecord) {
 	var end *LateEnd
-	switch reason := orrery.Reason(a.GetResult().GetReason()); {
+	switch reason := execution.Reason(a.GetResult().GetReason()); {
 	case !a.GetLate():
 	case a.GetResult().GetSucceeded():
 		end = &l.Succeeded
-	case reason == orrery.ReasonSilent:
+	case reason == execution.ReasonSilent:
 		end = &l.Stopped
-	case reason == orrery.ReasonExit, reason == orrery.ReasonTimeout, reason == orrery.ReasonResults:
+	case reason == execution.ReasonExit, reason == execution.ReasonTimeout, reason == execution.ReasonResults:
 		end = &l.Failed
 	}
 	if end != nil && end.Attempt == nil {
@@ -91,8 +92,8 @@ func takesOver(repair, earlier *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord
 	switch {
 	case repair.GetMarked():
 		return true
-	case orrery.Outcome(repair.GetOutcome()) == orrery.OutcomeSucceeded,
-		orrery.Reason(repair.GetReason()) == orrery.ReasonResumed:
+	case execution.Outcome(repair.GetOutcome()) == execution.OutcomeSucceeded,
+		execution.Reason(repair.GetReason()) == execution.ReasonResumed:
 		return false
 	case repair.GetProgress() != nil && slices.ContainsFunc(repair.GetOthers(), isLeft):
 		return true
@@ -106,7 +107,7 @@ func takesOver(repair, earlier *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord
 		if hasItems {
 			same = isItem(again.GetItem())
 		}
-		return same && orrery.Outcome(again.GetOutcome()) != orrery.OutcomeSucceeded
+		return same && execution.Outcome(again.GetOutcome()) != execution.OutcomeSucceeded
 	})
 }
 
@@ -136,14 +137,14 @@ func (c Cluster) LastRepair(r *orrerypb.ExecutionRecord) *orrerypb.ExecutionReco
 
 // isLostInSilence reports whether a slot has ended as lost on a remote worker that has been silent since.
 func (c Cluster) isLostInSilence(s *orrerypb.SlotRecord) bool {
-	return isLostFor(s, orrery.ReasonSilent) &&
-		slices.ContainsFunc(c.Disconnected, func(m orrery.Candidate) bool { return m.Member == s.GetMember() })
+	return isLostFor(s, execution.ReasonSilent) &&
+		slices.ContainsFunc(c.Disconnected, func(m placement.Candidate) bool { return m.Member == s.GetMember() })
 }
 
 // isLostFor reports whether a slot (one item's or member's part of an execution) has ended as lost for the given
 // reason, without a result from its last attempt.
-func isLostFor(s *orrerypb.SlotRecord, reason orrery.Reason) bool {
-	return orrery.Outcome(s.GetOutcome()) == orrery.OutcomeLost && work.EndedUnseen(s, reason)
+func isLostFor(s *orrerypb.SlotRecord, reason execution.Reason) bool {
+	return execution.Outcome(s.GetOutcome()) == execution.OutcomeLost && work.EndedUnseen(s, reason)
 }
 
 // AboutRetry says why a retry may repeat work, in a sentence each.

@@ -4,28 +4,31 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 func TestWhyTellsWhatALostAttemptMayHaveDone(t *testing.T) {
-	lost := uint32(orrery.OutcomeLost)
-	attempt := &orrerypb.AttemptRecord{N: 1, Member: "b", Outcome: lost, Reason: string(orrery.ReasonSilent)}
+	lost := uint32(execution.OutcomeLost)
+	attempt := &orrerypb.AttemptRecord{N: 1, Member: "b", Outcome: lost, Reason: string(execution.ReasonSilent)}
 	slot := &orrerypb.SlotRecord{
-		State: uint32(orrery.StateClosed), Outcome: lost, N: 1, Member: "b", Attempts: []*orrerypb.AttemptRecord{attempt},
+		State: uint32(execution.StateClosed), Outcome: lost, N: 1, Member: "b", Attempts: []*orrerypb.AttemptRecord{attempt},
 		Item: &orrerypb.Item{Text: "x"},
 	}
 	items := &orrerypb.ExecutionRecord{
-		Id: 7, State: uint32(orrery.StateClosed), Outcome: lost, Total: 1, Slots: []*orrerypb.SlotRecord{slot},
+		Id: 7, State: uint32(execution.StateClosed), Outcome: lost, Total: 1, Slots: []*orrerypb.SlotRecord{slot},
 		Progress: &orrerypb.Progress{Slots: 1, Started: 1, Failed: 1, Items: true},
 	}
-	away := Cluster{Disconnected: []orrery.Candidate{{Member: "b"}}}
-	if text := away.describe(items, orrery.Job{}).Text; !strings.Contains(text, "b is disconnected, and may still") {
+	away := Cluster{Disconnected: []placement.Candidate{{Member: "b"}}}
+	if text := away.describe(items, job.Job{}).Text; !strings.Contains(text, "b is disconnected, and may still") {
 		t.Errorf("while its worker is away: %s", text)
 	}
 	attempt.Late = true
 	attempt.Result = &orrerypb.Result{Succeeded: true}
-	text := away.describe(items, orrery.Job{}).Text
+	text := away.describe(items, job.Job{}).Text
 	if !strings.Contains(text, "but has succeeded on b") || strings.Contains(text, "may still") {
 		t.Errorf("after a late success: %s", text)
 	}
@@ -45,14 +48,14 @@ func (s someExecutions) PeekExecution(id uint64) (*orrerypb.ExecutionRecord, err
 			return x, nil
 		}
 	}
-	return nil, orrery.Errorf(orrery.NotFound, "no execution %d", id)
+	return nil, check.Errorf(check.NotFound, "no execution %d", id)
 }
 
 // lostAndRepaired returns execution 7, which was lost on b with a late result or nil, and its repair 8.
-func lostAndRepaired(late *orrerypb.Result, end orrery.Outcome) (c Cluster, original, repair *orrerypb.ExecutionRecord) {
-	lost, closed := uint32(orrery.OutcomeLost), uint32(orrery.StateClosed)
+func lostAndRepaired(late *orrerypb.Result, end execution.Outcome) (c Cluster, original, repair *orrerypb.ExecutionRecord) {
+	lost, closed := uint32(execution.OutcomeLost), uint32(execution.StateClosed)
 	attempt := &orrerypb.AttemptRecord{
-		N: 1, Member: "b", Outcome: lost, Reason: string(orrery.ReasonSilent), Late: late != nil, Result: late,
+		N: 1, Member: "b", Outcome: lost, Reason: string(execution.ReasonSilent), Late: late != nil, Result: late,
 	}
 	original = &orrerypb.ExecutionRecord{
 		Id: 7, JobName: "a", State: closed, ClosedNs: 1, Outcome: lost, RepairedBy: 8,
@@ -62,38 +65,38 @@ func lostAndRepaired(late *orrerypb.Result, end orrery.Outcome) (c Cluster, orig
 	}
 	repair = &orrerypb.ExecutionRecord{
 		Id: 8, JobName: "a", State: closed, ClosedNs: 2, Outcome: uint32(end), Repairs: 7,
-		Marked: end == orrery.OutcomeSucceeded,
+		Marked: end == execution.OutcomeSucceeded,
 	}
 	c.State = someExecutions{all: []*orrerypb.ExecutionRecord{repair, original}}
-	c.Disconnected = []orrery.Candidate{{Member: "b"}}
+	c.Disconnected = []placement.Candidate{{Member: "b"}}
 	return c, original, repair
 }
 
 func TestALossIsToldThroughItsRepairs(t *testing.T) {
-	succeeded, failed := &orrerypb.Result{Succeeded: true}, &orrerypb.Result{Reason: string(orrery.ReasonExit)}
+	succeeded, failed := &orrerypb.Result{Succeeded: true}, &orrerypb.Result{Reason: string(execution.ReasonExit)}
 	for name, tt := range map[string]struct {
 		late            *orrerypb.Result
-		end             orrery.Outcome
+		end             execution.Outcome
 		ofRepair, child string
 	}{
 		"a cancelled repair, and a success": {
-			succeeded, orrery.OutcomeCancelled,
+			succeeded, execution.OutcomeCancelled,
 			"execution 7 was declared lost, but has succeeded on b. If that attempt did all the work, run orrery execution done 8",
 			"has succeeded on b. To continue the chain that stopped at a, run orrery execution done 8 if that attempt did all",
 		},
 		"a skipped repair, and no word": {
-			nil, orrery.OutcomeSkipped, "b is disconnected",
+			nil, execution.OutcomeSkipped, "b is disconnected",
 			"could repeat its work. To continue the chain that stopped at a, run orrery execution retry 8.",
 		},
-		"done, and no word":   {nil, orrery.OutcomeSucceeded, "the result will be ignored", ""},
-		"done, and a failure": {failed, orrery.OutcomeSucceeded, "was declared lost, but has failed on b", ""},
+		"done, and no word":   {nil, execution.OutcomeSucceeded, "the result will be ignored", ""},
+		"done, and a failure": {failed, execution.OutcomeSucceeded, "was declared lost, but has failed on b", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, original, repair := lostAndRepaired(tt.late, tt.end)
-			if text := finish(c.describe(repair, orrery.Job{})).Text; !strings.Contains(text, tt.ofRepair) {
+			if text := finish(c.describe(repair, job.Job{})).Text; !strings.Contains(text, tt.ofRepair) {
 				t.Errorf("of the repair: %s", text)
 			}
-			text := c.whyUnmet(orrery.Need{Job: "a"}, []*orrerypb.ExecutionRecord{original})
+			text := c.whyUnmet(job.Need{Job: "a"}, []*orrerypb.ExecutionRecord{original})
 			if !strings.Contains(text, tt.child) {
 				t.Errorf("of the job after it: %s", text)
 			}
@@ -102,7 +105,7 @@ func TestALossIsToldThroughItsRepairs(t *testing.T) {
 }
 
 func TestARepairIsNotWarnedOfAnItemThatItLeavesOut(t *testing.T) {
-	c, original, repair := lostAndRepaired(&orrerypb.Result{Succeeded: true}, orrery.OutcomeCancelled)
+	c, original, repair := lostAndRepaired(&orrerypb.Result{Succeeded: true}, execution.OutcomeCancelled)
 	original.Progress = &orrerypb.Progress{Slots: 1, Items: true}
 	original.Slots[0].Item = &orrerypb.Item{Index: 1}
 	for index, want := range []int{0, 1} {

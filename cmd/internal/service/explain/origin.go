@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -55,9 +55,9 @@ func (c Cluster) aboutValues(r *orrerypb.ExecutionRecord) (text string) {
 	var values []string
 	stored, _ := c.State.Values(r.GetId()) // the explanation is correct without them
 	for _, v := range stored {
-		values = append(values, orrery.Value{
+		values = append(values, job.Value{
 			Name: v.GetName(), Text: v.GetValue(), Secret: v.GetSecret(),
-			Source: orrery.ValueSource(v.GetSource()), Job: v.GetJob(), Execution: orrery.ExecutionID(v.GetExecution()),
+			Source: job.ValueSource(v.GetSource()), Job: v.GetJob(), Execution: execution.ID(v.GetExecution()),
 		}.String())
 	}
 	if values != nil {
@@ -66,7 +66,7 @@ func (c Cluster) aboutValues(r *orrerypb.ExecutionRecord) (text string) {
 	for _, p := range r.GetParents() {
 		if left := p.GetLeftOut(); len(left) > 0 && !c.readsRows(r, p) {
 			text += fmt.Sprintf(" The results of %s lack %s: they would exceed %d bytes.",
-				p.GetJob(), firstOf(left, len(left)), orrery.MaxValueBytes)
+				p.GetJob(), firstOf(left, len(left)), job.MaxValueBytes)
 		}
 	}
 	return text
@@ -75,9 +75,9 @@ func (c Cluster) aboutValues(r *orrerypb.ExecutionRecord) (text string) {
 // readsRows reports whether an execution gets the results of a parent item by item, so that their total is no limit.
 func (c Cluster) readsRows(r *orrerypb.ExecutionRecord, parent *orrerypb.Parent) bool {
 	view, _ := c.State.Job(r.GetJobName()) // without it, the limit is mentioned
-	job := JobThen(view, r)
-	hasFile := (jobs.ReadsFiles(&job) && len(job.Params) == 0) || jobs.NamesItemsFile(job.ExecutorConfig)
-	return parent.GetFannedOut() && (jobs.Followed(&job) == parent.GetJob() || hasFile)
+	j := JobThen(view, r)
+	hasFile := (job.ReadsFiles(&j) && len(j.Params) == 0) || job.NamesItemsFile(j.ExecutorConfig)
+	return parent.GetFannedOut() && (job.Followed(&j) == parent.GetJob() || hasFile)
 }
 
 // aboutLateBookings says, with a leading space, why the first booking of a job waits past its time, or returns "".

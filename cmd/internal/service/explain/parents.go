@@ -6,9 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -18,20 +19,20 @@ const runsSearched = 20
 
 // aboutParents returns sentences, each with a leading space, on why the latest executions of a job's parents do not
 // start it, and what does. It returns "" if they do.
-func (c Cluster) aboutParents(child orrery.Job) (text string, err error) {
+func (c Cluster) aboutParents(child job.Job) (text string, err error) {
 	var histories [][]*orrerypb.ExecutionRecord // of the parents whose latest execution meets the need
 	for _, need := range child.Needs {
 		history, err := c.State.Executions(&orrerypb.ListExecutionsRequest{Job: need.Job, Real: true}, runsSearched)
-		if orrery.CodeOf(err) == orrery.NotFound { // it is of another scope
+		if check.CodeOf(err) == check.NotFound { // it is of another scope
 			continue
 		} else if err != nil {
 			return "", err
 		}
 		sentence := c.whyUnmet(need, history)
-		if jobs.Followed(&child) == need.Job && len(history) > 0 && handsOnItems(history[0]) {
+		if job.Followed(&child) == need.Job && len(history) > 0 && handsOnItems(history[0]) {
 			sentence = ""
 		}
-		if sentence == "" && child.Join == orrery.JoinAny {
+		if sentence == "" && child.Join == job.JoinAny {
 			return "", nil
 		}
 		text, histories = text+sentence, append(histories, history)
@@ -44,12 +45,12 @@ func (c Cluster) aboutParents(child orrery.Job) (text string, err error) {
 
 // whyUnmet returns a sentence, with a leading space, on why a parent's latest execution, if there is one, does not
 // start its child. It returns "" if the need is met.
-func (c Cluster) whyUnmet(need orrery.Need, history []*orrerypb.ExecutionRecord) string {
+func (c Cluster) whyUnmet(need job.Need, history []*orrerypb.ExecutionRecord) string {
 	if len(history) == 0 {
 		return fmt.Sprintf(" Its parent %s has not run.", need.Job)
 	}
 	x := history[0]
-	switch outcome := orrery.Outcome(x.GetOutcome()); {
+	switch outcome := execution.Outcome(x.GetOutcome()); {
 	case x.GetClosedNs() == 0:
 		return fmt.Sprintf(" Execution %d of its parent %s has not ended yet.", x.GetId(), need.Job)
 	case !need.On.Matches(outcome):
@@ -60,7 +61,7 @@ func (c Cluster) whyUnmet(need orrery.Need, history []*orrerypb.ExecutionRecord)
 			x = history[inChain] // later runs of the parent alone continue nothing
 		}
 		x = c.LastRepair(x) // the history omits those that were skipped
-		if need.On.Matches(orrery.OutcomeSucceeded) && isBroken(x) {
+		if need.On.Matches(execution.OutcomeSucceeded) && isBroken(x) {
 			text += c.toContinue(x)
 		}
 		return text
@@ -81,7 +82,7 @@ func (c Cluster) aboutSplit(histories [][]*orrerypb.ExecutionRecord) string {
 			where = "in the chain of " + formatExecution(x.GetRoot())
 		}
 		ends = append(ends, fmt.Sprintf("%s %v %s, as %s",
-			x.GetJobName(), orrery.Outcome(x.GetOutcome()), where, formatExecution(x.GetId())))
+			x.GetJobName(), execution.Outcome(x.GetOutcome()), where, formatExecution(x.GetId())))
 	}
 	if len(roots) < 2 {
 		return ""
@@ -101,8 +102,8 @@ func (c Cluster) aboutSplit(histories [][]*orrerypb.ExecutionRecord) string {
 
 // handsOnItems reports whether an execution starts the jobs that follow its items, although it has not succeeded.
 func handsOnItems(x *orrerypb.ExecutionRecord) bool {
-	outcome := orrery.Outcome(x.GetOutcome())
-	return (outcome == orrery.OutcomeFailed || outcome == orrery.OutcomeLost) &&
+	outcome := execution.Outcome(x.GetOutcome())
+	return (outcome == execution.OutcomeFailed || outcome == execution.OutcomeLost) &&
 		x.GetProgress().GetSucceeded()+x.GetProgress().GetSettled() > 0
 }
 
@@ -110,8 +111,8 @@ func hasParents(x *orrerypb.ExecutionRecord) bool { return len(x.GetParents()) >
 
 // isBroken reports whether an execution has ended without success, and a repair can take its place.
 func isBroken(x *orrerypb.ExecutionRecord) bool {
-	return x.GetClosedNs() != 0 && orrery.Outcome(x.GetOutcome()) != orrery.OutcomeSucceeded && x.GetRepairedBy() == 0 &&
-		orrery.Reason(x.GetReason()) != orrery.ReasonResumed
+	return x.GetClosedNs() != 0 && execution.Outcome(x.GetOutcome()) != execution.OutcomeSucceeded && x.GetRepairedBy() == 0 &&
+		execution.Reason(x.GetReason()) != execution.ReasonResumed
 }
 
 // toContinue returns sentences, with a leading space, with the command that repairs an execution, and with the work

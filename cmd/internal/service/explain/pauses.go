@@ -5,13 +5,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // aboutPause returns a sentence, with a leading space, on the pause that covers a job at a time, or "".
-func aboutPause(all orrery.Pauses, job orrery.Job, at time.Time) string {
+func aboutPause(all pause.Pauses, job job.Job, at time.Time) string {
 	w, paused := all.OfJob(job.Name, job.Scope()).At(at)
 	if !paused {
 		return ""
@@ -20,7 +21,7 @@ func aboutPause(all orrery.Pauses, job orrery.Job, at time.Time) string {
 }
 
 // whyHeld explains an execution that a pause holds, or whose job is disabled.
-func (c Cluster) whyHeld(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, decided rule) {
+func (c Cluster) whyHeld(r *orrerypb.ExecutionRecord, job job.Job) (sentence string, decided rule) {
 	switch w, paused := c.Pauses.OfJob(job.Name, job.Scope()).At(c.Now); {
 	case gate.WaitOf(r) == gate.ForEnabling:
 		sentence, decided = "It is held until its job is enabled.", ruleOf("disabled", true, false)
@@ -50,7 +51,7 @@ func releaseAdvice(r *orrerypb.ExecutionRecord) string {
 	return fmt.Sprintf(" To start it anyway: orrery execution release %d.", r.GetId())
 }
 
-func until(w orrery.PauseWindow) string {
+func until(w pause.Window) string {
 	if w.Until.IsZero() {
 		return "until it is resumed"
 	}

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/podwait"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/clusterid"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/podname"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -26,8 +26,8 @@ type podWaits struct {
 }
 
 // withPods returns the cluster with what the pods of an execution wait for.
-func (c Cluster) withPods(r *orrerypb.ExecutionRecord, job orrery.Job) Cluster {
-	if c.AskPods != nil && jobs.RunsPods(&job) && r.GetClosedNs() == 0 {
+func (c Cluster) withPods(r *orrerypb.ExecutionRecord, j job.Job) Cluster {
+	if c.AskPods != nil && job.RunsPods(&j) && r.GetClosedNs() == 0 {
 		c.pods.causes, c.pods.silent = c.AskPods(r)
 	}
 	return c
@@ -95,15 +95,15 @@ func DeleteWithPods(member string) string {
 }
 
 // aboutUnseenEnd returns what to add to the loss of an attempt whose pod nobody has seen end, or "".
-func aboutUnseenEnd(a *orrerypb.AttemptRecord, job orrery.Job) string {
-	if !jobs.RunsPods(&job) || a.GetResult() != nil {
+func aboutUnseenEnd(a *orrerypb.AttemptRecord, j job.Job) string {
+	if !job.RunsPods(&j) || a.GetResult() != nil {
 		return ""
 	}
 	return ", but its pod may have done the work"
 }
 
 // aboutOnlyPod is [Cluster.aboutPod] for an execution with one slot, and "" for any other.
-func (c Cluster) aboutOnlyPod(r *orrerypb.ExecutionRecord, job orrery.Job) string {
+func (c Cluster) aboutOnlyPod(r *orrerypb.ExecutionRecord, job job.Job) string {
 	if len(r.GetSlots()) != 1 || api.HasItems(r) {
 		return ""
 	}
@@ -112,8 +112,8 @@ func (c Cluster) aboutOnlyPod(r *orrerypb.ExecutionRecord, job orrery.Job) strin
 
 // aboutPod returns a sentence, with a leading space, that names the pod of a slot's latest attempt. It is "" if there may be none,
 // or if the job or the cluster may have had another name then.
-func (c Cluster) aboutPod(r *orrerypb.ExecutionRecord, job orrery.Job, slot int) string {
-	if c.ID == "" || !jobs.RunsPods(&job) || job.Name != r.GetJobName() || slot < 0 || len(r.GetSlots()[slot].GetAttempts()) == 0 {
+func (c Cluster) aboutPod(r *orrerypb.ExecutionRecord, j job.Job, slot int) string {
+	if c.ID == "" || !job.RunsPods(&j) || j.Name != r.GetJobName() || slot < 0 || len(r.GetSlots()[slot].GetAttempts()) == 0 {
 		return ""
 	}
 	all := r.GetSlots()[slot].GetAttempts()
@@ -121,13 +121,13 @@ func (c Cluster) aboutPod(r *orrerypb.ExecutionRecord, job orrery.Job, slot int)
 	mayPredateID := c.ID != clusterid.Origin(c.ID) || wire.Time(a.GetAssignedNs()).Before(c.RestoredAt)
 	hasEnded := a.GetEndedNs() != 0
 	mayBeAdopted := slices.ContainsFunc(all[:len(all)-1], func(earlier *orrerypb.AttemptRecord) bool { // its pod may have done the work
-		return orrery.Outcome(earlier.GetOutcome()) == orrery.OutcomeLost && (earlier.GetResult() == nil || earlier.GetLate())
+		return execution.Outcome(earlier.GetOutcome()) == execution.OutcomeLost && (earlier.GetResult() == nil || earlier.GetLate())
 	})
 	if hasEnded && (mayPredateID || mayBeAdopted || a.GetResult().GetStartedNs() == 0) {
 		return ""
 	}
-	id := orrery.AttemptID{Execution: orrery.ExecutionID(r.GetId()), Slot: slot, N: int(a.GetN())}
-	name := podname.Of(c.ID, a.GetMember(), r.GetJobName(), id, orrery.Fence(a.GetFence()))
+	id := execution.AttemptID{Execution: execution.ID(r.GetId()), Slot: slot, N: int(a.GetN())}
+	name := podname.Of(c.ID, a.GetMember(), r.GetJobName(), id, execution.Fence(a.GetFence()))
 	if hasEnded {
 		return " Its pod was " + name + "."
 	}
@@ -135,17 +135,17 @@ func (c Cluster) aboutPod(r *orrerypb.ExecutionRecord, job orrery.Job, slot int)
 }
 
 // aboutUnattended returns a sentence, with a leading space, if a pod among some slots has a silent member.
-func (c Cluster) aboutUnattended(job orrery.Job, slots ...*orrerypb.SlotRecord) string {
+func (c Cluster) aboutUnattended(j job.Job, slots ...*orrerypb.SlotRecord) string {
 	i := slices.IndexFunc(slots, c.silent)
 	switch {
-	case !jobs.RunsPods(&job) || i < 0:
+	case !job.RunsPods(&j) || i < 0:
 		return ""
 	case c.wasRemoved(slots[i]):
 		return " If its pod has started, it continues until another member with that kubernetes-namespace deletes it."
-	case c.isUnlisted(slots[i]) && job.OnLost == orrery.OnLostWait:
+	case c.isUnlisted(slots[i]) && j.OnLost == job.OnLostWait:
 		return " If its pod has started, it continues. If " + slots[i].GetMember() +
 			" was deleted, another member with that kubernetes-namespace stops the pod."
-	case job.OnLost != orrery.OnLostWait:
+	case j.OnLost != job.OnLostWait:
 		return " Its pod may continue. A further attempt in that namespace deletes it before it starts."
 	}
 	return " " + capitalize(PodsContinue(slots[i].GetMember())) + "."
@@ -153,21 +153,21 @@ func (c Cluster) aboutUnattended(job orrery.Job, slots ...*orrerypb.SlotRecord) 
 
 // describePodFailure is [describeFailure] in the words of the member. It returns "" if these add nothing. Without its
 // job, an attempt may have been a pod.
-func describePodFailure(a *orrerypb.AttemptRecord, job orrery.Job) string {
-	line, reason := api.FailureLine(a), orrery.Reason(a.GetReason())
+func describePodFailure(a *orrerypb.AttemptRecord, j job.Job) string {
+	line, reason := api.FailureLine(a), execution.Reason(a.GetReason())
 	cause := ". The cause: " + line // it may be long, and the first sentence is a page's heading
 	switch {
 	case line == "":
-	case reason == orrery.ReasonRestarted && (jobs.RunsPods(&job) || job.Name == ""):
+	case reason == execution.ReasonRestarted && (job.RunsPods(&j) || j.Name == ""):
 		return "was lost on " + a.GetMember() + cause
-	case !jobs.RunsPods(&job):
-	case reason == orrery.ReasonExit:
+	case !job.RunsPods(&j):
+	case reason == execution.ReasonExit:
 		return fmt.Sprintf("failed on %s with exit code %d%s", a.GetMember(), a.GetResult().GetExitCode(), cause)
-	case reason == orrery.ReasonTimeout:
+	case reason == execution.ReasonTimeout:
 		return "timed out on " + a.GetMember() + cause
-	case reason == orrery.ReasonStartFailed:
+	case reason == execution.ReasonStartFailed:
 		return "could not start its pod on " + a.GetMember() + cause
-	case reason == orrery.ReasonResults:
+	case reason == execution.ReasonResults:
 		return "failed on " + a.GetMember() + cause
 	}
 	return ""
@@ -175,21 +175,21 @@ func describePodFailure(a *orrerypb.AttemptRecord, job orrery.Job) string {
 
 // isAllSaid reports whether the output of an attempt adds nothing to [describePodFailure]. That of a pod that has not
 // started is a list of its waits.
-func isAllSaid(a *orrerypb.AttemptRecord, job orrery.Job) bool {
+func isAllSaid(a *orrerypb.AttemptRecord, job job.Job) bool {
 	output := a.GetResult().GetOutput()
-	hasOwn := len(spool.Written(output)) < len(output) && orrery.Reason(a.GetReason()) != orrery.ReasonStartFailed
+	hasOwn := len(spool.Written(output)) < len(output) && execution.Reason(a.GetReason()) != execution.ReasonStartFailed
 	return describePodFailure(a, job) != "" && !hasOwn
 }
 
 // FirstPodFailure returns the member's words on the first failed pod of an execution, if [api.Execution.Ending] lacks
 // them: that exit code 137 was for lack of memory, say. Otherwise it returns "". r may be nil.
-func FirstPodFailure(r *orrerypb.ExecutionRecord, job orrery.Job) string {
+func FirstPodFailure(r *orrerypb.ExecutionRecord, job job.Job) string {
 	for _, s := range r.GetSlots() {
-		if orrery.Outcome(s.GetOutcome()) != orrery.OutcomeFailed || len(s.GetAttempts()) == 0 {
+		if execution.Outcome(s.GetOutcome()) != execution.OutcomeFailed || len(s.GetAttempts()) == 0 {
 			continue
 		}
 		last := s.GetAttempts()[len(s.GetAttempts())-1]
-		if api.IsVague(orrery.Reason(last.GetReason())) || describePodFailure(last, job) == "" {
+		if api.IsVague(execution.Reason(last.GetReason())) || describePodFailure(last, job) == "" {
 			return ""
 		}
 		return api.FailureLine(last)

@@ -5,17 +5,20 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/podwait"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-var podJob = orrery.Job{Name: "report", Executor: orrery.ExecutorKubernetes, OnLost: orrery.OnLostWait}
+var podJob = job.Job{Name: "report", Executor: option.ExecutorKubernetes, OnLost: job.OnLostWait}
 
 // runningPods returns an execution that runs on m1, with items if there are several.
 func runningPods(n uint32) *orrerypb.ExecutionRecord {
-	r := &orrerypb.ExecutionRecord{Id: 7, State: uint32(orrery.StateRunning)}
+	r := &orrerypb.ExecutionRecord{Id: 7, State: uint32(execution.StateRunning)}
 	for i := range n {
 		r.Slots = append(r.Slots, &orrerypb.SlotRecord{
 			State: r.State, Member: "m1", N: 1, Item: &orrerypb.Item{Index: i, Text: fmt.Sprint("i", i)},
@@ -28,11 +31,11 @@ func runningPods(n uint32) *orrerypb.ExecutionRecord {
 	return r
 }
 
-func endedPods(n uint32, reason orrery.Reason, output string) *orrerypb.ExecutionRecord {
+func endedPods(n uint32, reason execution.Reason, output string) *orrerypb.ExecutionRecord {
 	r := runningPods(n)
-	r.State, r.Outcome = uint32(orrery.StateClosed), uint32(orrery.OutcomeFailed)
-	if reason == orrery.ReasonRestarted {
-		r.Outcome = uint32(orrery.OutcomeLost)
+	r.State, r.Outcome = uint32(execution.StateClosed), uint32(execution.OutcomeFailed)
+	if reason == execution.ReasonRestarted {
+		r.Outcome = uint32(execution.OutcomeLost)
 	}
 	for _, s := range r.Slots {
 		s.State, s.Outcome = r.State, r.Outcome
@@ -48,14 +51,14 @@ func endedPods(n uint32, reason orrery.Reason, output string) *orrerypb.Executio
 
 func TestAnEndedPodIsExplainedInItsMembersWords(t *testing.T) {
 	for _, c := range []struct {
-		reason              orrery.Reason
+		reason              execution.Reason
 		output, want, lines string
 	}{
-		{orrery.ReasonStartFailed, "no such image.; output:\nwaiting\n", "its pod on m1. The cause: no such image.", ""},
-		{orrery.ReasonRestarted, "evicted; output:\nrow 1\n", "m1. The cause: evicted. No retries were left.", "row 1"},
-		{orrery.ReasonExit, "OOMKilled; output:\nrow 1\n", "with exit code 137. The cause: OOMKilled.", "row 1"},
-		{orrery.ReasonExit, "exit status 137; output:\nrow 1\n", "with exit code 137.", "row 1"},
-		{orrery.ReasonResults, "they were cut; output:\nrow 1\n", "failed on m1. The cause: they were cut.", "row 1"},
+		{execution.ReasonStartFailed, "no such image.; output:\nwaiting\n", "its pod on m1. The cause: no such image.", ""},
+		{execution.ReasonRestarted, "evicted; output:\nrow 1\n", "m1. The cause: evicted. No retries were left.", "row 1"},
+		{execution.ReasonExit, "OOMKilled; output:\nrow 1\n", "with exit code 137. The cause: OOMKilled.", "row 1"},
+		{execution.ReasonExit, "exit status 137; output:\nrow 1\n", "with exit code 137.", "row 1"},
+		{execution.ReasonResults, "they were cut; output:\nrow 1\n", "failed on m1. The cause: they were cut.", "row 1"},
 	} {
 		r := endedPods(1, c.reason, c.output)
 		text, lines := FromRecord(r, podJob).Text, LastLines(r, podJob)
@@ -70,8 +73,8 @@ func TestOnlyARestartIsCalledOneEvenWithoutTheJob(t *testing.T) {
 		"its pod was evicted\n":                        "its pod was evicted",
 		"killed: the supervisor of its member ended\n": "m1 or its supervisor restarted and lost track of it",
 	} {
-		r := endedPods(1, orrery.ReasonRestarted, output)
-		text, ending := FromRecord(r, orrery.Job{}).Text, api.FromExecution(r)[0].Ending()
+		r := endedPods(1, execution.ReasonRestarted, output)
+		text, ending := FromRecord(r, job.Job{}).Text, api.FromExecution(r)[0].Ending()
 		if ending != want || !strings.Contains(text, want) {
 			t.Errorf("%q and %q, want %q", ending, text, want)
 		}
@@ -80,7 +83,7 @@ func TestOnlyARestartIsCalledOneEvenWithoutTheJob(t *testing.T) {
 
 func TestItemsThatFailAlikeGiveTheirCauseOnce(t *testing.T) {
 	const cause = "the namespace refuses the pod, for a reason that takes many words to say"
-	for _, reason := range []orrery.Reason{orrery.ReasonStartFailed, orrery.ReasonExit} {
+	for _, reason := range []execution.Reason{execution.ReasonStartFailed, execution.ReasonExit} {
 		if text := FromRecord(endedPods(500, reason, cause+"\n"), podJob).Text; strings.Count(text, cause) != 1 {
 			t.Errorf("%s: %s", reason, text)
 		}
@@ -110,14 +113,14 @@ func TestManyWaitingPodsTakeAFewSentences(t *testing.T) {
 }
 
 func TestAPodOutlivesItsSilentMember(t *testing.T) {
-	c := Cluster{Members: []orrery.Candidate{{Member: "m2"}}}
+	c := Cluster{Members: []placement.Candidate{{Member: "m2"}}}
 	cancelled := runningPods(1)
-	cancelled.Cancelling = string(orrery.ReasonUser)
+	cancelled.Cancelling = string(execution.ReasonUser)
 	for _, r := range []*orrerypb.ExecutionRecord{runningPods(1), runningPods(3), cancelled} {
 		if text := c.describe(r, podJob).Text; strings.Count(text, "orrery member delete m1") != 1 {
 			t.Errorf("a pod: %s", text)
 		}
-		if text := c.describe(r, orrery.Job{OnLost: orrery.OnLostWait}).Text; strings.Contains(text, "Pods") {
+		if text := c.describe(r, job.Job{OnLost: job.OnLostWait}).Text; strings.Contains(text, "Pods") {
 			t.Errorf("a process: %s", text)
 		}
 	}
@@ -131,17 +134,17 @@ func TestNoMachineIsSwitchedOffForAPod(t *testing.T) {
 }
 
 func TestOnlyAPodWhoseEndIsUnknownMayHaveDoneTheWork(t *testing.T) {
-	r := endedPods(1, orrery.ReasonRestarted, "")
+	r := endedPods(1, execution.ReasonRestarted, "")
 	a := r.Slots[0].Attempts[0]
-	a.Reason = string(orrery.ReasonShutdown)
-	warns := func(job orrery.Job) bool {
+	a.Reason = string(execution.ReasonShutdown)
+	warns := func(job job.Job) bool {
 		return strings.Contains(FromRecord(r, job).Text, "pod may have done the work")
 	}
 	if warns(podJob) {
 		t.Error("a warning although the member has reported the end")
 	}
 	a.Result = nil
-	if !warns(podJob) || warns(orrery.Job{Name: "process"}) {
+	if !warns(podJob) || warns(job.Job{Name: "process"}) {
 		t.Error("want a warning for the pod, and none for the process")
 	}
 }

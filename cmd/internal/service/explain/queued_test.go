@@ -4,14 +4,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 func TestWhyNamesTheItemsThatTwoChainsShare(t *testing.T) {
-	job := orrery.Job{Overlap: orrery.OverlapAllow}
+	job := job.Job{Overlap: job.OverlapAllow}
 	job.Each.From = "extract"
-	sentence, decided := whyQueued(&orrerypb.ExecutionRecord{Cause: uint32(orrery.CauseChain)}, job)
+	sentence, decided := whyQueued(&orrerypb.ExecutionRecord{Cause: uint32(execution.CauseChain)}, job)
 	if !strings.Contains(sentence, "the two share items") || decided != (rule{}) {
 		t.Errorf("got %q, decided by %v", sentence, decided)
 	}

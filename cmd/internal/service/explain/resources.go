@@ -6,16 +6,17 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // aboutResources says which resources of the cluster a waiting execution lacks, or is in line for, or returns "".
-func (c Cluster) aboutResources(r *orrerypb.ExecutionRecord, job orrery.Job) string {
+func (c Cluster) aboutResources(r *orrerypb.ExecutionRecord, job job.Job) string {
 	needs := map[string]int64{}
 	maps.Copy(needs, job.Uses)
 	if r.GetUnderQuota() {
-		needs[orrery.RunsResource(r.GetScope())] = 1
+		needs[access.RunsResource(r.GetScope())] = 1
 	}
 	if c.State == nil || !WaitsForMember(r) || len(needs) == 0 {
 		return ""
@@ -28,7 +29,7 @@ func (c Cluster) aboutResources(r *orrerypb.ExecutionRecord, job orrery.Job) str
 	var sentences []string
 	for _, use := range uses {
 		need, holders := needs[use.GetName()], []string{}
-		scope, isQuota := orrery.ScopeOfRuns(use.GetName())
+		scope, isQuota := access.ScopeOfRuns(use.GetName())
 		if !use.GetCluster() || (use.GetUsed()+need <= use.GetCapacity() && (isQuota || use.GetPosition() <= 1)) {
 			// Nothing is kept of a quota.
 			continue
@@ -55,9 +56,9 @@ func (c Cluster) aboutResources(r *orrerypb.ExecutionRecord, job orrery.Job) str
 }
 
 // limitsRuns reports whether the scope of a job has a quota of runs.
-func (c Cluster) limitsRuns(job orrery.Job) (ok bool) {
+func (c Cluster) limitsRuns(job job.Job) (ok bool) {
 	if c.Scope != nil {
-		_, ok = c.Scope(job.Scope()).Quota(orrery.QuotaRuns)
+		_, ok = c.Scope(job.Scope()).Quota(access.QuotaRuns)
 	}
 	return ok
 }

@@ -4,9 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/internal/health"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -20,7 +21,7 @@ func whyFull(sick []string) string {
 }
 
 // sickMembers returns the names of the sick members that suit a placement.
-func (c Cluster) sickMembers(p orrery.Placement) (names []string) {
+func (c Cluster) sickMembers(p placement.Placement) (names []string) {
 	for _, m := range c.Members {
 		if m.Sick && p.Suits(m) {
 			names = append(names, m.Member)
@@ -30,17 +31,17 @@ func (c Cluster) sickMembers(p orrery.Placement) (names []string) {
 }
 
 // OnlySick returns a clause if some members could run a job, and all of them are sick. Otherwise it returns "".
-func (c Cluster) OnlySick(job orrery.Job) string {
+func (c Cluster) OnlySick(job job.Job) string {
 	p := c.placement(job)
 	sick := c.sickMembers(p)
-	if len(sick) == 0 || slices.ContainsFunc(c.Members, func(m orrery.Candidate) bool { return !m.Sick && p.Suits(m) }) {
+	if len(sick) == 0 || slices.ContainsFunc(c.Members, func(m placement.Candidate) bool { return !m.Sick && p.Suits(m) }) {
 		return ""
 	}
 	return "every matching member is sick: " + api.ListNames(sick)
 }
 
 func (c Cluster) isSick(member string) bool {
-	return slices.ContainsFunc(c.Members, func(m orrery.Candidate) bool { return m.Member == member && m.Sick })
+	return slices.ContainsFunc(c.Members, func(m placement.Candidate) bool { return m.Member == member && m.Sick })
 }
 
 // whyOnSickMember explains a running slot whose member is sick. The state cannot tell whether the command has begun.

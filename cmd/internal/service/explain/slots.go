@@ -5,9 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -24,7 +26,7 @@ type room struct {
 
 // aboutRoom says what fills the slots and the quota that an execution waits for, and what its own items leave of them.
 // Each sentence begins with a space.
-func (c Cluster) aboutRoom(r *orrerypb.ExecutionRecord, job orrery.Job) (text string) {
+func (c Cluster) aboutRoom(r *orrerypb.ExecutionRecord, job job.Job) (text string) {
 	waits := c.waitsForRoom(r)
 	list := queue.NoList
 	if r.GetProgress().GetRunning()+r.GetProgress().GetDue() > 0 {
@@ -60,7 +62,7 @@ func (c Cluster) aboutRoom(r *orrerypb.ExecutionRecord, job orrery.Job) (text st
 
 // boundOfList returns the setting, such as "parallel: 8" or "rules: 7", that exempts a job's items from leaving a
 // quarter of the slots free for other work.
-func boundOfList(job orrery.Job) string {
+func boundOfList(job job.Job) string {
 	if job.Parallel.N == 0 {
 		return fmt.Sprintf("rules: %d", job.Rules)
 	}
@@ -72,21 +74,21 @@ func (c Cluster) waitsForRoom(r *orrerypb.ExecutionRecord) bool {
 	return WaitsForMember(r) || r.GetProgress().GetDue() > 0 ||
 		slices.ContainsFunc(r.GetSlots(), func(s *orrerypb.SlotRecord) bool {
 			next := wire.Time(s.GetBackoffSetNs() + s.GetBackoffForNs())
-			return orrery.State(s.GetState()) == orrery.StateBackoff && c.Now.After(next.Add(minDelay))
+			return execution.State(s.GetState()) == execution.StateBackoff && c.Now.After(next.Add(minDelay))
 		})
 }
 
 // roomsOf returns the quota of an execution and the slots of its members, as far as the state says who holds them.
-func (c Cluster) roomsOf(r *orrerypb.ExecutionRecord, job orrery.Job) (all []room) {
+func (c Cluster) roomsOf(r *orrerypb.ExecutionRecord, j job.Job) (all []room) {
 	req := &orrerypb.ResourceUseRequest{}
 	if r.GetUnderQuota() {
-		req.Names = []string{orrery.RunsResource(r.GetScope())}
+		req.Names = []string{access.RunsResource(r.GetScope())}
 	}
-	slots := room{perItem: job.Uses[orrery.ResourceSlots]}
-	if jobs.TakesSlot(&job) {
+	slots := room{perItem: j.Uses[placement.ResourceSlots]}
+	if job.TakesSlot(&j) {
 		slots.perItem = max(slots.perItem, 1)
 	}
-	for _, m := range c.membersFor(r, job) {
+	for _, m := range c.membersFor(r, j) {
 		req.SlotsOf = append(req.SlotsOf, m.Member)
 		slots.size += int64(m.Slots)
 		slots.headroom += queue.Headroom(int64(m.Slots))
@@ -97,7 +99,7 @@ func (c Cluster) roomsOf(r *orrerypb.ExecutionRecord, job orrery.Job) (all []roo
 			n := use.GetCapacity()
 			name := fmt.Sprintf("the %s in the quota of scope %s", check.Plural(int(n), "run"), r.GetScope())
 			all = append(all, room{name: name, size: n, headroom: queue.Headroom(n), perItem: 1, use: use})
-		} else if use.GetName() == orrery.ResourceSlots {
+		} else if use.GetName() == placement.ResourceSlots {
 			slots.name = "the " + check.Plural(int(slots.size), "slot") + " of " +
 				firstOf(req.SlotsOf, len(req.SlotsOf))
 			slots.use = use
@@ -108,7 +110,7 @@ func (c Cluster) roomsOf(r *orrerypb.ExecutionRecord, job orrery.Job) (all []roo
 }
 
 // membersFor returns the members with a limited number of slots that could run an execution now. r may be nil.
-func (c Cluster) membersFor(r *orrerypb.ExecutionRecord, job orrery.Job) (all []orrery.Candidate) {
+func (c Cluster) membersFor(r *orrerypb.ExecutionRecord, job job.Job) (all []placement.Candidate) {
 	where := c.placement(job)
 	for _, m := range c.Members {
 		_, paused := c.Pauses.OfMember(m.Tags).At(c.Now)
@@ -128,7 +130,7 @@ type Fillers struct {
 
 // Of returns a clause such as "sync holds 7 of the 8 slots of db1" if the members that could run a job are full, and one job
 // or the calls to one host hold more than half of their slots. Otherwise it returns "".
-func (f *Fillers) Of(c Cluster, job orrery.Job) string {
+func (f *Fillers) Of(c Cluster, job job.Job) string {
 	var names []string
 	var size int64
 	for _, m := range c.membersFor(nil, job) {

@@ -5,7 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -24,7 +27,7 @@ func (s oneList) ResourceUse(req *orrerypb.ResourceUseRequest) (all []*orrerypb.
 	for _, name := range req.Names {
 		all = append(all, &orrerypb.ResourceUse{Name: name, Cluster: true, Capacity: 4, Used: n, Holders: by})
 	}
-	return append(all, &orrerypb.ResourceUse{Name: orrery.ResourceSlots, Used: n, Holders: by}), nil
+	return append(all, &orrerypb.ResourceUse{Name: placement.ResourceSlots, Used: n, Holders: by}), nil
 }
 
 func TestWhyNamesWhatFillsTheSlots(t *testing.T) {
@@ -56,19 +59,19 @@ func TestWhyNamesWhatFillsTheSlots(t *testing.T) {
 				" While items of shards wait, the remaining capacity is reserved for executions of priority 0 or higher.",
 		},
 	} {
-		job := orrery.Job{Name: "shards", Executor: orrery.ExecutorShell, Each: orrery.Each{Shards: 8}}
-		job.Parallel.N = int(tt.parallel)
+		j := job.Job{Name: "shards", Executor: option.ExecutorShell, Each: job.Each{Shards: 8}}
+		j.Parallel.N = int(tt.parallel)
 		x := &orrerypb.ExecutionRecord{Id: 1, Scope: "shop", UnderQuota: tt.quota}
 		x.Progress = &orrerypb.Progress{Items: true, Parallel: tt.parallel, Running: tt.running, Due: tt.due}
 		c := Cluster{
-			State:   oneList{oneJob{&orrerypb.JobView{Record: &orrerypb.JobRecord{Job: wire.FromJob(job)}}}, x},
-			Members: []orrery.Candidate{{Member: "m1", Slots: 8}, {Member: "m2", Slots: 8, Drains: true}},
+			State:   oneList{oneJob{&orrerypb.JobView{Record: &orrerypb.JobRecord{Job: wire.FromJob(j)}}}, x},
+			Members: []placement.Candidate{{Member: "m1", Slots: 8}, {Member: "m2", Slots: 8, Drains: true}},
 		}
 		if tt.other {
-			job = orrery.Job{Executor: orrery.ExecutorShell}
-			x = &orrerypb.ExecutionRecord{Id: 2, Rank: 1, Ready: true, State: uint32(orrery.StateQueued)}
+			j = job.Job{Executor: option.ExecutorShell}
+			x = &orrerypb.ExecutionRecord{Id: 2, Rank: 1, Ready: true, State: uint32(execution.StateQueued)}
 		}
-		if got := c.aboutRoom(x, job); got != tt.want {
+		if got := c.aboutRoom(x, j); got != tt.want {
 			t.Errorf("%s:\n got %q\nwant %q", name, got, tt.want)
 		}
 	}
@@ -80,14 +83,14 @@ type oneHost struct{ oneJob }
 func (oneHost) ResourceUse(*orrerypb.ResourceUseRequest) ([]*orrerypb.ResourceUse, error) {
 	pings := slices.Repeat([]*orrerypb.ResourceUser{{Job: "ping"}}, 100)
 	return []*orrerypb.ResourceUse{
-		{Name: orrery.ResourceSlots, Used: 8, Holders: pings, Holding: 256, Host: "api:8443", HostUsed: 7},
+		{Name: placement.ResourceSlots, Used: 8, Holders: pings, Holding: 256, Host: "api:8443", HostUsed: 7},
 	}, nil
 }
 
 func TestWhyAndStatusNameTheHostThatFillsTheSlots(t *testing.T) {
-	c := Cluster{State: oneHost{}, Members: []orrery.Candidate{{Member: "m1", Slots: 8}}}
-	job := orrery.Job{Executor: orrery.ExecutorShell}
-	x := &orrerypb.ExecutionRecord{Id: 2, Ready: true, State: uint32(orrery.StateQueued)}
+	c := Cluster{State: oneHost{}, Members: []placement.Candidate{{Member: "m1", Slots: 8}}}
+	job := job.Job{Executor: option.ExecutorShell}
+	x := &orrerypb.ExecutionRecord{Id: 2, Ready: true, State: uint32(execution.StateQueued)}
 	if got := c.aboutRoom(x, job); !strings.HasSuffix(got, ". Calls to api:8443 hold 7 of them.") {
 		t.Errorf("why: %q", got)
 	}

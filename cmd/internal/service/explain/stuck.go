@@ -4,9 +4,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -18,7 +19,7 @@ func Stuck(why *orrerypb.Stuck, now time.Time) string {
 		return "its execution waits for " + why.GetAwaited() + ", which is disabled or runs after a disabled job"
 	case why.GetAwaited() != "":
 		return fmt.Sprintf("its execution waits for %s, which is not going to run for %s",
-			why.GetAwaited(), orrery.Date(why.GetDate()))
+			why.GetAwaited(), schedule.Date(why.GetDate()))
 	}
 	text := "it has been running for " + api.Ago(wire.Time(why.GetSinceNs()), now)
 	if limit := time.Duration(why.GetSlowAfterNs()); limit > 0 {
@@ -37,7 +38,7 @@ func Stuck(why *orrerypb.Stuck, now time.Time) string {
 	if why.GetQueue() {
 		text += "; it blocks other executions of the job"
 	}
-	if _, isQuota := orrery.ScopeOfRuns(why.GetResource()); isQuota {
+	if _, isQuota := access.ScopeOfRuns(why.GetResource()); isQuota {
 		text += "; other executions wait for its scope's quota"
 	} else if why.GetResource() != "" {
 		text += "; other executions wait for its resource " + why.GetResource()

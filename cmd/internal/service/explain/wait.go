@@ -6,10 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -24,7 +25,7 @@ type Wait struct {
 
 	sick    []string
 	cluster *Cluster // for Of; set by Waits
-	job     *orrery.Job
+	job     *job.Job
 }
 
 // InLine reports whether only resources of the cluster hold the execution back. That is what they are for.
@@ -39,7 +40,7 @@ func (w Wait) String() string {
 }
 
 // WaitOf returns why an execution of a job would wait now.
-func (c Cluster) WaitOf(job orrery.Job) Wait {
+func (c Cluster) WaitOf(job job.Job) Wait {
 	w := Wait{
 		Kind:      gate.ForMember,
 		Shortfall: c.shortfall(job),
@@ -64,7 +65,7 @@ func (c Cluster) WaitOf(job orrery.Job) Wait {
 }
 
 // WaitOfExecution is WaitOf for one of the job's executions, which may depend on where its file is.
-func (c Cluster) WaitOfExecution(r *orrerypb.ExecutionRecord, job orrery.Job) Wait {
+func (c Cluster) WaitOfExecution(r *orrerypb.ExecutionRecord, job job.Job) Wait {
 	w := c.WaitOf(job)
 	w.cluster = &c
 	w.job = &job
@@ -73,11 +74,11 @@ func (c Cluster) WaitOfExecution(r *orrerypb.ExecutionRecord, job orrery.Job) Wa
 
 // lacksFile returns a clause if an execution is for a file or has member_of, and none of the members that this
 // leaves can run the job now.
-func (c Cluster) lacksFile(r *orrerypb.ExecutionRecord, job orrery.Job) string {
+func (c Cluster) lacksFile(r *orrerypb.ExecutionRecord, job job.Job) string {
 	if len(r.GetSeenBy()) == 0 || len(c.Members) == 0 {
 		return ""
 	}
-	c.Members = slices.DeleteFunc(slices.Clone(c.Members), func(m orrery.Candidate) bool {
+	c.Members = slices.DeleteFunc(slices.Clone(c.Members), func(m placement.Candidate) bool {
 		return !slices.Contains(r.GetSeenBy(), m.Member)
 	})
 	if len(c.Members) > 0 && c.shortfall(job) == "" {
@@ -107,7 +108,7 @@ func (w Wait) Of(r *orrerypb.ExecutionRecord) Wait {
 
 // LastingShortfall returns why none of the members could run a job even after their pauses and drains. It returns "" if
 // one could, or none is known.
-func (c Cluster) LastingShortfall(job orrery.Job) string {
+func (c Cluster) LastingShortfall(job job.Job) string {
 	p, refusal := c.placement(job), ""
 	for _, m := range c.Members {
 		m.Drains = false
@@ -131,14 +132,14 @@ func (c Cluster) LastingShortfall(job orrery.Job) string {
 
 // RefusalOfUser returns a clause if a member would get the attempts of a job, and fail them because of its su. Otherwise it
 // returns "".
-func RefusalOfUser(job orrery.Job, m orrery.Candidate) string {
-	if against := placement.AgainstSu(strings.TrimSpace(job.ExecutorConfig["su"]), m); against != "" && job.Executor == orrery.ExecutorShell {
+func RefusalOfUser(job job.Job, m placement.Candidate) string {
+	if against := placement.AgainstSu(strings.TrimSpace(job.ExecutorConfig["su"]), m); against != "" && job.Executor == option.ExecutorShell {
 		return m.Member + " " + against
 	}
 	return ""
 }
 
-func (c Cluster) shortfall(job orrery.Job) string {
+func (c Cluster) shortfall(job job.Job) string {
 	p, pause := c.placement(job), ""
 	for _, m := range c.Members {
 		if p.Against(m) != "" {
@@ -155,9 +156,9 @@ func (c Cluster) shortfall(job orrery.Job) string {
 
 // placement returns what a job and its scope ask of a member. Only the leader knows what members have, so without its
 // reports it asks for no resources.
-func (c Cluster) placement(job orrery.Job) orrery.Placement {
+func (c Cluster) placement(job job.Job) placement.Placement {
 	p := job.Placement(c.Config)
-	reported := slices.ContainsFunc(c.Members, func(m orrery.Candidate) bool { return m.Has != nil })
+	reported := slices.ContainsFunc(c.Members, func(m placement.Candidate) bool { return m.Has != nil })
 	p.Uses = maps.Clone(p.Uses)
 	maps.DeleteFunc(p.Uses, func(name string, _ int64) bool {
 		_, shared := c.Capacities[name]
@@ -167,9 +168,9 @@ func (c Cluster) placement(job orrery.Job) orrery.Placement {
 		p.Confinement = c.Confine(&job)
 	}
 	p.Needs |= wire.ParentFeatures(c.execution, &job)
-	if c.State != nil && slices.ContainsFunc(c.Members, func(m orrery.Candidate) bool { return m.Missing != 0 }) {
+	if c.State != nil && slices.ContainsFunc(c.Members, func(m placement.Candidate) bool { return m.Missing != 0 }) {
 		view, _ := c.State.Job(job.Name) // without it, only the job's own needs are known
-		p.Needs |= orrery.Features(view.GetNeeds())
+		p.Needs |= placement.Features(view.GetNeeds())
 	}
 	return p
 }
@@ -243,7 +244,7 @@ func AddWaits(c *gateway.Client, records []*orrerypb.ExecutionRecord, list []api
 }
 
 // UpgradeWarnings warns if a job would wait, or leave members out, until they are upgraded.
-func UpgradeWarnings(p orrery.Placement, members []orrery.Candidate) []string {
+func UpgradeWarnings(p placement.Placement, members []placement.Candidate) []string {
 	p.Uses = nil // other members than the leader do not know them
 	switch upgrades := placement.Upgrades(p, members); {
 	case upgrades == "":

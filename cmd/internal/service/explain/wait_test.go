@@ -5,15 +5,18 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // racks is a member that knows two members and one job.
-type racks struct{ job orrery.Job }
+type racks struct{ job job.Job }
 
 func (racks) Self() gateway.Self         { return gateway.Self{} }
 func (racks) Leader() string             { return "db1" }
@@ -31,7 +34,7 @@ func (r racks) Ask(context.Context, *orrerypb.Request) (*orrerypb.Response, erro
 }
 
 func TestAnExecutionThatWaitsSaysWhy(t *testing.T) {
-	for want, job := range map[string]orrery.Job{
+	for want, job := range map[string]job.Job{
 		"waits: no member has rack=7; db1 has rack=07": {
 			Executor: "shell",
 			Tags:     map[string]string{"rack": "7"},
@@ -55,7 +58,7 @@ func TestAnExecutionThatWaitsSaysWhy(t *testing.T) {
 func TestOnlyAJobThatFitsIsInLine(t *testing.T) {
 	cluster := Cluster{Members: gateway.CandidatesOf(racks{}.Members()), Capacities: map[string]int64{"db": 1}}
 	for executor, want := range map[string]bool{"shell": true, "kafka": false} {
-		wait := cluster.WaitOf(orrery.Job{Executor: executor, Uses: map[string]int64{"db": 1}})
+		wait := cluster.WaitOf(job.Job{Executor: executor, Uses: map[string]int64{"db": 1}})
 		if wait.InLine() != want {
 			t.Errorf("with the executor %s: %v", executor, wait)
 		}
@@ -65,11 +68,11 @@ func TestOnlyAJobThatFitsIsInLine(t *testing.T) {
 // A resource of the cluster is nothing that a member could lack, for why as for status.
 func TestWhyAndStatusAgreeOnASharedResource(t *testing.T) {
 	cluster := Cluster{
-		Members:    []orrery.Candidate{{Member: "db1", Has: map[string]int64{"cpu": 2}}},
+		Members:    []placement.Candidate{{Member: "db1", Has: map[string]int64{"cpu": 2}}},
 		Capacities: map[string]int64{"db": 1},
 	}
-	job := orrery.Job{Executor: "shell", Uses: map[string]int64{"db": 1}}
-	why := cluster.describe(&orrerypb.ExecutionRecord{State: uint32(orrery.StateQueued), Ready: true}, job)
+	job := job.Job{Executor: "shell", Uses: map[string]int64{"db": 1}}
+	why := cluster.describe(&orrerypb.ExecutionRecord{State: uint32(execution.StateQueued), Ready: true}, job)
 	wait := cluster.WaitOf(job)
 	if wait.Shortfall != "" || why.Text != "It is waiting for a member: all matching members are full." {
 		t.Errorf("status finds the shortfall %q, and why says %q", wait.Shortfall, why.Text)
@@ -77,24 +80,24 @@ func TestWhyAndStatusAgreeOnASharedResource(t *testing.T) {
 }
 
 func TestAnIdleSickMemberIsNotCalledFull(t *testing.T) {
-	cluster := Cluster{Members: []orrery.Candidate{
+	cluster := Cluster{Members: []placement.Candidate{
 		{Member: "db1"}, {Member: "db2", Sick: true}, {Member: "db3", Sick: true, Drains: true},
 	}}
-	job := orrery.Job{Executor: "shell"}
+	job := job.Job{Executor: "shell"}
 	const want = "all matching members are full or sick (sick: db2)"
-	why := cluster.describe(&orrerypb.ExecutionRecord{State: uint32(orrery.StateQueued), Ready: true}, job)
+	why := cluster.describe(&orrerypb.ExecutionRecord{State: uint32(execution.StateQueued), Ready: true}, job)
 	if wait := cluster.WaitOf(job); wait.String() != want || why.Text != "It is waiting for a member: "+want+"." {
 		t.Errorf("status says %q, and why says %q", wait, why.Text)
 	}
 }
 
 func TestARefusedStartIsNotSimplyRunning(t *testing.T) {
-	const running = uint32(orrery.StateRunning)
+	const running = uint32(execution.StateRunning)
 	slot := &orrerypb.SlotRecord{
 		State: running, Member: "db2", N: 1, Refusals: 2, Attempts: []*orrerypb.AttemptRecord{{N: 1}},
 	}
-	cluster := Cluster{Members: []orrery.Candidate{{Member: "db2", Sick: true}}}
-	why := cluster.describe(&orrerypb.ExecutionRecord{State: running, Slots: []*orrerypb.SlotRecord{slot}}, orrery.Job{})
+	cluster := Cluster{Members: []placement.Candidate{{Member: "db2", Sick: true}}}
+	why := cluster.describe(&orrerypb.ExecutionRecord{State: running, Slots: []*orrerypb.SlotRecord{slot}}, job.Job{})
 	const want = "It counts as running on db2, but that member is sick, and the start was refused in 2 of at most " +
 		"6 tries. For the cause: orrery status."
 	if why.Text != want {
@@ -103,21 +106,21 @@ func TestARefusedStartIsNotSimplyRunning(t *testing.T) {
 }
 
 func TestASickMemberIsNotCalledAvailable(t *testing.T) {
-	sick, healthy := orrery.Candidate{Member: "db2", Sick: true}, orrery.Candidate{Member: "db1"}
-	drained := orrery.Candidate{Member: "db3", Drains: true}
-	for want, members := range map[string][]orrery.Candidate{
+	sick, healthy := placement.Candidate{Member: "db2", Sick: true}, placement.Candidate{Member: "db1"}
+	drained := placement.Candidate{Member: "db3", Drains: true}
+	for want, members := range map[string][]placement.Candidate{
 		"every matching member is sick: db2": {sick, drained},
 		"":                                   {sick, healthy},
 	} {
-		if got := (Cluster{Members: members}).OnlySick(orrery.Job{Executor: "shell"}); got != want {
+		if got := (Cluster{Members: members}).OnlySick(job.Job{Executor: "shell"}); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
 }
 
 func TestAJobWithinAChainIsRepeatedByARetry(t *testing.T) {
-	date, _ := orrery.ParseDate("2027-01-01")
-	advice := howToRepeat(orrery.Job{Name: "load", Needs: []orrery.Need{{Job: "export"}}}, date)
+	date, _ := schedule.ParseDate("2027-01-01")
+	advice := howToRepeat(job.Job{Name: "load", Needs: []job.Need{{Job: "export"}}}, date)
 	const want = "to repeat it, find its id with orrery execution list load --date 2027-01-01, and pass that to " +
 		"orrery execution retry"
 	if advice != want {
@@ -128,10 +131,10 @@ func TestAJobWithinAChainIsRepeatedByARetry(t *testing.T) {
 func TestAFailedMemberIsNotSaidToLackItsTag(t *testing.T) {
 	web, db := map[string]string{"role": "web"}, map[string]string{"role": "db"}
 	cluster := Cluster{
-		Members: []orrery.Candidate{{Member: "web1", Tags: web}},
-		Failed:  []orrery.Candidate{{Member: "web2", Tags: web}, {Member: "db1", Tags: db}},
+		Members: []placement.Candidate{{Member: "web1", Tags: web}},
+		Failed:  []placement.Candidate{{Member: "web2", Tags: web}, {Member: "db1", Tags: db}},
 	}
-	if got := cluster.WaitOf(orrery.Job{Executor: "shell", Tags: db}).String(); got != "no matching member answers: db1" {
+	if got := cluster.WaitOf(job.Job{Executor: "shell", Tags: db}).String(); got != "no matching member answers: db1" {
 		t.Error(got)
 	}
 }

@@ -4,14 +4,16 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // lacksWorker returns a clause if no alive member suits a placement, but a member would that is not connected or has
 // failed.
-func (c Cluster) lacksWorker(p orrery.Placement) string {
+func (c Cluster) lacksWorker(p placement.Placement) string {
 	if slices.ContainsFunc(c.Members, p.Suits) {
 		return ""
 	}
@@ -19,14 +21,14 @@ func (c Cluster) lacksWorker(p orrery.Placement) string {
 }
 
 // OnlyFailed returns a clause if only failed members have the tags that a placement asks for. Otherwise it returns "".
-func OnlyFailed(p orrery.Placement, alive, failed []orrery.Candidate) string {
+func OnlyFailed(p placement.Placement, alive, failed []placement.Candidate) string {
 	var names []string
 	for _, m := range failed {
 		if p.Suits(m) {
 			names = append(names, m.Member)
 		}
 	}
-	if names == nil || slices.ContainsFunc(alive, func(m orrery.Candidate) bool { return p.Matches(m.Tags) }) {
+	if names == nil || slices.ContainsFunc(alive, func(m placement.Candidate) bool { return p.Matches(m.Tags) }) {
 		return ""
 	}
 	return "no matching member answers: " + api.ListNames(names)
@@ -34,7 +36,7 @@ func OnlyFailed(p orrery.Placement, alive, failed []orrery.Candidate) string {
 
 // NotConnected returns a clause that names the disconnected workers for which a placement is meant, or "" if
 // there are none.
-func NotConnected(p orrery.Placement, disconnected []orrery.Candidate) string {
+func NotConnected(p placement.Placement, disconnected []placement.Candidate) string {
 	var names []string
 	for _, m := range disconnected {
 		if m.Remote.Takes(p) && p.Matches(m.Tags) && p.Confinement.Admits(m) {
@@ -51,18 +53,18 @@ func NotConnected(p orrery.Placement, disconnected []orrery.Candidate) string {
 }
 
 // Unheard returns a clause if a job has a trigger for a broker, and the members that suit it are all remote workers.
-func Unheard(job orrery.Job, p orrery.Placement, members []orrery.Candidate) string {
-	i := slices.IndexFunc(job.Triggers, func(t orrery.Trigger) bool {
-		return t.Kind != orrery.TriggerCall && t.Kind != orrery.TriggerFile
+func Unheard(j job.Job, p placement.Placement, members []placement.Candidate) string {
+	i := slices.IndexFunc(j.Triggers, func(t job.Trigger) bool {
+		return t.Kind != option.TriggerCall && t.Kind != option.TriggerFile
 	})
 	if i < 0 || !slices.ContainsFunc(members, p.Suits) || slices.ContainsFunc(gateway.WithoutRemote(members), p.Suits) {
 		return ""
 	}
-	return "only remote workers match the job, and they do not listen to " + job.Triggers[i].Kind +
+	return "only remote workers match the job, and they do not listen to " + j.Triggers[i].Kind +
 		": move the trigger to a job that runs on another member, and list that job in this job's needs"
 }
 
 // Unwatched returns why no member could watch the triggers of a job, or "" if one could.
-func (c Cluster) Unwatched(job orrery.Job) string {
+func (c Cluster) Unwatched(job job.Job) string {
 	return cmp.Or(c.shortfall(job), Unheard(job, c.placement(job), c.Members))
 }

@@ -10,11 +10,13 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/formerscope"
 	"github.com/orrery-scheduler/orrery/internal/gap"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -73,7 +75,7 @@ func (c *Client) SearchArchive(q archive.Query) (archive.Page, error) {
 	return c.searchArchive(q, History{})
 }
 
-var errTurnedOff = orrery.Errorf(orrery.Unavailable, "it is turned off")
+var errTurnedOff = check.Errorf(check.Unavailable, "it is turned off")
 
 // searchArchive is SearchArchive with the state's rows merged in.
 func (c *Client) searchArchive(q archive.Query, kept History) (archive.Page, error) {
@@ -126,7 +128,7 @@ func (c *Client) searchFiles(search *archive.Search, from time.Time) (archive.Pa
 // restrict limits a query to the rows and gaps that the caller may read.
 func (c *Client) restrict(q archive.Query, former formerscope.List) archive.Query {
 	own := q
-	own.ForTeam = !c.Sees(orrery.AllScopes)
+	own.ForTeam = !c.Sees(access.AllScopes)
 	own.Match = func(row *orrerypb.ArchiveRow) bool {
 		scope := cmp.Or(row.GetExecution().GetScope(), row.GetAudit().GetScope())
 		return c.Sees(scope) && !former.Hides(row) && (q.Match == nil || q.Match(row))
@@ -168,7 +170,7 @@ func (c *Client) archivedExecution(id uint64, notFound error) (*orrerypb.Executi
 		return nil, cmp.Or(err, notFound)
 	}
 	if s.Archive.GetLocation() == nil {
-		return nil, orrery.Errorf(orrery.NotFound, "no execution %d is in the state, and the archive is turned off", id)
+		return nil, check.Errorf(check.NotFound, "no execution %d is in the state, and the archive is turned off", id)
 	}
 	page, err := c.SearchArchive(archive.Query{MinID: id, Before: id + 1, Limit: 1})
 	switch {
@@ -177,8 +179,8 @@ func (c *Client) archivedExecution(id uint64, notFound error) (*orrerypb.Executi
 	case len(page.Rows) > 0 && archive.IDOf(page.Rows[0]) == id:
 		return page.Rows[0].GetExecution(), nil
 	case page.Away != nil:
-		return nil, orrery.Errorf(
-			orrery.Unavailable, "execution %d is not in the state, and the archive cannot be read: %v",
+		return nil, check.Errorf(
+			check.Unavailable, "execution %d is not in the state, and the archive cannot be read: %v",
 			id, page.Away,
 		)
 	case id > s.lastExecution && s.foreignBefore().Before(Never):
@@ -187,7 +189,7 @@ func (c *Client) archivedExecution(id uint64, notFound error) (*orrerypb.Executi
 	page.Gaps = c.gapsAround(id, page.Gaps)
 	if len(page.Missing()) > 0 {
 		why := strings.Join(page.Warnings(), "; ")
-		return nil, orrery.Errorf(orrery.NotFound, "no execution %d; it may have existed, but %s", id, why)
+		return nil, check.Errorf(check.NotFound, "no execution %d; it may have existed, but %s", id, why)
 	}
 	return nil, notFound
 }
@@ -213,6 +215,6 @@ func (c *Client) gapsAround(id uint64, gaps []api.Gap) []api.Gap {
 
 // TakesUnarchived reports whether a job takes anything from a parent job that the archive does not keep: its output,
 // its items or its secret results. The state refuses to retry such an execution from the archive.
-func TakesUnarchived(job orrery.Job, parent string) bool {
-	return orrery.TakesList(job, parent) || orrery.TakesResult(job, parent, "output") || len(job.SecretResults(parent)) > 0
+func TakesUnarchived(j job.Job, parent string) bool {
+	return job.TakesList(j, parent) || job.TakesResult(j, parent, "output") || len(j.SecretResults(parent)) > 0
 }

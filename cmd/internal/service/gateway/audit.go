@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -49,7 +49,7 @@ func (c *Client) Note(action, about, scope string) error {
 		return err
 	}
 	c.request.Listener.Writing(action, about)
-	if _, err := c.commit(request); orrery.CodeOf(err) != orrery.Conflict {
+	if _, err := c.commit(request); check.CodeOf(err) != check.Conflict {
 		// Servers of an older release have no audit log.
 		return err
 	}

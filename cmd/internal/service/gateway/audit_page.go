@@ -7,8 +7,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -97,7 +97,7 @@ func (p AuditPage) continuedAfter(q AuditQuery) (AuditPage, error) {
 // within cuts the start of a list down to a range.
 func (p AuditPage) within(r Range) (AuditPage, error) {
 	if r.Start > p.Total && p.More == 0 {
-		return p, orrery.Invalidf("_start %d: expected at most %d, the number found", r.Start, p.Total)
+		return p, check.Invalidf("_start %d: expected at most %d, the number found", r.Start, p.Total)
 	}
 	p.Rows = p.Rows[min(r.Start, len(p.Rows)):min(r.End, len(p.Rows))]
 	return p, nil

@@ -3,9 +3,10 @@ package gateway
 import (
 	"cmp"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -16,7 +17,7 @@ func (c *Client) Bookings(r *orrerypb.ListBookingsRequest) (page []*orrerypb.Boo
 	if r.GetFailed() {
 		if s, err := c.Settings(); err != nil || !s.Has(feature.BookingRetries) {
 			return nil, 0, false, cmp.Or[error](
-				err, orrery.Errorf(orrery.Conflict, "failed bookings are listed once all servers run this release"),
+				err, check.Errorf(check.Conflict, "failed bookings are listed once all servers run this release"),
 			)
 		}
 	}
@@ -49,7 +50,7 @@ func (c *Client) LatestBooking(job, key string) (*orrerypb.Booking, error) {
 }
 
 // KeepBody is [vault.Vault.KeepBody].
-func (c *Client) KeepBody(body []byte, params orrery.Params, found int) *orrerypb.Body {
+func (c *Client) KeepBody(body []byte, params job.Params, found int) *orrerypb.Body {
 	return c.gateway.vault.KeepBody(body, params, found)
 }
 

@@ -7,7 +7,8 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -38,7 +39,7 @@ func keyFlaw(key string) string {
 }
 
 func flawedKey(secret, job, flaw string) error {
-	return orrery.Invalidf("secret %q cannot verify the calls of job %q, as its value %s", secret, job, flaw)
+	return check.Invalidf("secret %q cannot verify the calls of job %q, as its value %s", secret, job, flaw)
 }
 
 // checkKey rejects a value for a secret that a call trigger uses.
@@ -69,7 +70,7 @@ func (c *Client) checkKeysOf(put *orrerypb.PutJobRequest) error {
 
 // CheckKeys rejects a job that gets a call trigger with a flawed key; the error is Invalid. It passes over the secrets
 // that this member cannot open, or that the caller may not know of.
-func (c *Client) CheckKeys(job orrery.Job) error {
+func (c *Client) CheckKeys(job job.Job) error {
 	names := job.CallSecrets()
 	if len(names) == 0 {
 		return nil

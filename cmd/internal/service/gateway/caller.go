@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -23,7 +23,7 @@ type Caller struct {
 	Person string   // the provider's iss and sub; "": it is no person, or only a name is known
 	Groups []string // of a person behind a proxy
 	Proxy  uint64   // the id of that proxy's token, if it is one of the state
-	Rights orrery.Rights
+	Rights access.Rights
 
 	Pipelines []string        // the references of those whose ID token it has exchanged
 	Run       api.PipelineRun // what that token says; it is recorded, and gives no rights
@@ -33,7 +33,7 @@ type Caller struct {
 }
 
 // Everywhere returns the rights of a role in the whole cluster.
-func Everywhere(role orrery.Role) orrery.Rights { return orrery.Rights{orrery.AllScopes: role} }
+func Everywhere(role access.Role) access.Rights { return access.Rights{access.AllScopes: role} }
 
 // FromState reports whether the caller's rights are those that the state gives it.
 func (who Caller) FromState() bool {
@@ -41,15 +41,15 @@ func (who Caller) FromState() bool {
 }
 
 // IsAdmin reports whether the caller has the role admin in the whole cluster.
-func (who Caller) IsAdmin() bool { return who.Rights.May(orrery.RoleAdmin, orrery.AllScopes) }
+func (who Caller) IsAdmin() bool { return who.Rights.May(access.RoleAdmin, access.AllScopes) }
 
 // MayWrite reports whether the caller has the role write in some scope.
-func (who Caller) MayWrite() bool { return len(who.Rights.Where(orrery.RoleWrite)) > 0 }
+func (who Caller) MayWrite() bool { return len(who.Rights.Where(access.RoleWrite)) > 0 }
 
 // Describe lists the caller's roles, for a refusal.
 func (who Caller) Describe() string {
 	var roles []string
-	for _, scope := range who.Rights.Where(orrery.RolePing) {
+	for _, scope := range who.Rights.Where(access.RolePing) {
 		roles = append(roles, fmt.Sprintf("%s in %s", who.Rights[scope], scope))
 	}
 	return fmt.Sprintf("%q has %s", who.Name, cmp.Or(strings.Join(roles, ", "), "no role"))
@@ -83,7 +83,7 @@ func (who Caller) Author() *orrerypb.Author {
 		Admin:     who.IsAdmin(),
 	}
 	if !who.FromState() {
-		author.Role = uint32(who.Rights[orrery.AllScopes])
+		author.Role = uint32(who.Rights[access.AllScopes])
 	}
 	return author
 }
@@ -91,9 +91,9 @@ func (who Caller) Author() *orrerypb.Author {
 // reader says whose rights filter reads.
 type reader struct {
 	author *orrerypb.Author // nil: the member, which sees everything
-	role   orrery.Role      // only scopes in which the author has this role
+	role   access.Role      // only scopes in which the author has this role
 	within string           // only this scope; "": all
-	rights orrery.Rights    // that remain
+	rights access.Rights    // that remain
 }
 
 // Caller returns who makes the request.
@@ -101,19 +101,19 @@ func (c *Client) Caller() Caller { return c.request.Caller }
 
 // AsMember returns a client whose reads are not filtered. Their results are not for the caller.
 func (c Client) AsMember() *Client {
-	c.reader = reader{rights: Everywhere(orrery.RoleAdmin)}
+	c.reader = reader{rights: Everywhere(access.RoleAdmin)}
 	return &c
 }
 
 // ReadRights returns the rights that filter the client's reads. They must not be modified.
-func (c *Client) ReadRights() orrery.Rights { return c.reader.rights }
+func (c *Client) ReadRights() access.Rights { return c.reader.rights }
 
 // Sees reports whether reads show what belongs to a scope.
-func (c *Client) Sees(scope string) bool { return c.reader.rights.May(orrery.RoleRead, scope) }
+func (c *Client) Sees(scope string) bool { return c.reader.rights.May(access.RoleRead, scope) }
 
 // SeesJob reports whether the caller may learn the name of a job.
 func (c *Client) SeesJob(name string) bool {
-	if c.Sees(orrery.AllScopes) {
+	if c.Sees(access.AllScopes) {
 		return true
 	}
 	_, err := c.PeekJob(name)
@@ -123,7 +123,7 @@ func (c *Client) SeesJob(name string) bool {
 // SeesSecrets reports whether the caller sees possible secrets in the definitions of a scope. Callers that may write
 // jobs do: they could print the values anyway, and they need them for comparisons.
 func (c *Client) SeesSecrets(scope string) bool {
-	return c.Caller().Rights.May(orrery.RoleWrite, scope)
+	return c.Caller().Rights.May(access.RoleWrite, scope)
 }
 
 // SeesAllSecrets is SeesSecrets for every job that reads show.

@@ -6,8 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -18,14 +22,14 @@ import (
 type Catalog struct {
 	Settings // its Config has the reader's calendars
 
-	WholeConfig orrery.ClusterConfig // with the calendars of all scopes
-	Pauses      orrery.Pauses        // by name, including those that have ended
-	Scopes      orrery.Scopes        // all, even those that the reader may not see: they decide where jobs run
-	Capacities  map[string]int64     // of the resources
-	Unreadable  map[string]string    // why a pause has no effect, by its name
+	WholeConfig job.ClusterConfig // with the calendars of all scopes
+	Pauses      pause.Pauses      // by name, including those that have ended
+	Scopes      access.Scopes     // all, even those that the reader may not see: they decide where jobs run
+	Capacities  map[string]int64  // of the resources
+	Unreadable  map[string]string // why a pause has no effect, by its name
 
 	records map[namedKey]*orrerypb.NamedRecord
-	rights  orrery.Rights // of the reader
+	rights  access.Rights // of the reader
 }
 
 type namedKey struct{ kind, name string }
@@ -86,7 +90,7 @@ func (c *Client) addDefinitions(k Catalog) (Catalog, error) {
 func (k Catalog) shownTo(r reader) Catalog {
 	k.rights = r.rights
 	k.WholeConfig = k.Config
-	if r.rights.May(orrery.RoleRead, orrery.AllScopes) {
+	if r.rights.May(access.RoleRead, access.AllScopes) {
 		return k
 	}
 	k.records = maps.Clone(k.records)
@@ -110,14 +114,14 @@ func (k Catalog) shownTo(r reader) Catalog {
 	if calendars != nil {
 		k.Config.Calendars = k.Config.Calendars.Without(calendars...)
 	}
-	k.Pauses = slices.DeleteFunc(slices.Clone(k.Pauses), func(p *orrery.PausePlan) bool {
+	k.Pauses = slices.DeleteFunc(slices.Clone(k.Pauses), func(p *pause.Plan) bool {
 		return p.Scope != "" && !k.showsPause(p)
 	})
 	return k
 }
 
 // With returns the catalog as it will be with another configuration, and with more resources and scopes.
-func (k Catalog) With(cfg orrery.ClusterConfig, capacities map[string]int64, scopes []*orrerypb.Named) Catalog {
+func (k Catalog) With(cfg job.ClusterConfig, capacities map[string]int64, scopes []*orrerypb.Named) Catalog {
 	stored := k
 	k.records = map[namedKey]*orrerypb.NamedRecord{}
 	k.Config = cfg
@@ -140,31 +144,31 @@ func (k Catalog) Record(kind, name string) *orrerypb.NamedRecord {
 func (k Catalog) Resources() []string { return slices.Sorted(maps.Keys(k.Capacities)) }
 
 // Today returns the date in the cluster's time zone.
-func (k Catalog) Today() orrery.Date { return orrery.Job{}.DateAt(k.Config, time.Now()) }
+func (k Catalog) Today() schedule.Date { return job.Job{}.DateAt(k.Config, time.Now()) }
 
 // Schedule returns a stored job and its schedule.
-func (k Catalog) Schedule(v *orrerypb.JobView) (orrery.Job, *orrery.Schedule, error) {
+func (k Catalog) Schedule(v *orrerypb.JobView) (job.Job, *schedule.Schedule, error) {
 	job := wire.ToJob(v.GetRecord().GetJob())
-	s, err := orrery.ParseSchedule(job.ScheduleSpec(k.Config, wire.Time(v.GetRecord().GetCreatedNs())))
+	s, err := schedule.Parse(job.ScheduleSpec(k.Config, wire.Time(v.GetRecord().GetCreatedNs())))
 	return job, s, err
 }
 
 // Pause returns a pause by name, or nil.
-func (k Catalog) Pause(name string) *orrery.PausePlan {
-	i := slices.IndexFunc(k.Pauses, func(p *orrery.PausePlan) bool { return p.Name == name && k.showsPause(p) })
+func (k Catalog) Pause(name string) *pause.Plan {
+	i := slices.IndexFunc(k.Pauses, func(p *pause.Plan) bool { return p.Name == name && k.showsPause(p) })
 	if i >= 0 {
 		return k.Pauses[i]
 	}
 	return nil
 }
 
-func (k Catalog) showsPause(p *orrery.PausePlan) bool {
+func (k Catalog) showsPause(p *pause.Plan) bool {
 	return k.records[namedKey{api.KindPause, p.Name}] != nil
 }
 
 // ShownPauses returns the pauses that the reader may see.
-func (k Catalog) ShownPauses() orrery.Pauses {
-	return slices.DeleteFunc(slices.Clone(k.Pauses), func(p *orrery.PausePlan) bool { return !k.showsPause(p) })
+func (k Catalog) ShownPauses() pause.Pauses {
+	return slices.DeleteFunc(slices.Clone(k.Pauses), func(p *pause.Plan) bool { return !k.showsPause(p) })
 }
 
 // PausedBy returns the pause that holds a job now or at its next due time, or "".
@@ -187,17 +191,17 @@ func (k Catalog) WithPause(j api.Job, now time.Time) api.Job {
 }
 
 // Scope returns the definition that confines the jobs of a scope, or nil.
-func (k Catalog) Scope(name string) *orrery.Scope {
-	if record := k.records[namedKey{api.KindScope, name}]; record != nil && name != orrery.AllScopes {
+func (k Catalog) Scope(name string) *access.Scope {
+	if record := k.records[namedKey{api.KindScope, name}]; record != nil && name != access.AllScopes {
 		return new(wire.ToScope(record.GetNamed()))
 	}
 	return nil
 }
 
-// ScopeNames returns the names of the defined scopes, sorted, without [orrery.AllScopes].
+// ScopeNames returns the names of the defined scopes, sorted, without [access.AllScopes].
 func (k Catalog) ScopeNames() (names []string) {
 	for key := range k.records {
-		if key.kind == api.KindScope && key.name != orrery.AllScopes {
+		if key.kind == api.KindScope && key.name != access.AllScopes {
 			names = append(names, key.name)
 		}
 	}
@@ -206,7 +210,7 @@ func (k Catalog) ScopeNames() (names []string) {
 }
 
 // Confine returns where and as whom a job may run, or nil if nothing restricts that.
-func (k Catalog) Confine(job *orrery.Job) *orrery.Confinement {
+func (k Catalog) Confine(job *job.Job) *placement.Confinement {
 	if scope := k.Scope(job.Scope()); scope != nil { // it may be one that is not stored yet
 		return scope.Confine(job)
 	}
@@ -214,7 +218,7 @@ func (k Catalog) Confine(job *orrery.Job) *orrery.Confinement {
 }
 
 // Placement returns what a job and its scope ask of a member, apart from resources.
-func (k Catalog) Placement(job *orrery.Job) orrery.Placement {
+func (k Catalog) Placement(job *job.Job) placement.Placement {
 	p := job.Placement(k.Config)
 	p.Uses, p.Confinement = nil, k.Confine(job)
 	return p
@@ -222,7 +226,7 @@ func (k Catalog) Placement(job *orrery.Job) orrery.Placement {
 
 // Intrusion returns a clause if a job outside the defined scopes would run as the user of one on some of the members,
 // or else "". That happens only in clusters that an earlier release created.
-func (k Catalog) Intrusion(job *orrery.Job, members []orrery.Candidate) string {
+func (k Catalog) Intrusion(job *job.Job, members []placement.Candidate) string {
 	for _, m := range members {
 		owner := k.Scopes.Intrusion(job, m)
 		if owner != nil && k.Scope(job.Scope()) == nil && m.Remote.Takes(k.Placement(job)) {
@@ -234,7 +238,7 @@ func (k Catalog) Intrusion(job *orrery.Job, members []orrery.Candidate) string {
 }
 
 // CheckJob is what the state checks of a job in its scope, except for its secrets.
-func (k Catalog) CheckJob(job orrery.Job) error {
+func (k Catalog) CheckJob(job job.Job) error {
 	if scope := k.Scope(job.Scope()); scope != nil {
 		return scope.CheckJob(job)
 	}

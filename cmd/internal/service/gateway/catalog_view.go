@@ -6,9 +6,12 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -19,7 +22,7 @@ func (k Catalog) View(record *orrerypb.NamedRecord) api.NamedView {
 }
 
 // Preview describes a definition that is not stored yet, under the configuration that it will have.
-func (k Catalog) Preview(named *orrerypb.Named, cfg orrery.ClusterConfig) api.NamedView {
+func (k Catalog) Preview(named *orrerypb.Named, cfg job.ClusterConfig) api.NamedView {
 	return Catalog{Settings: Settings{Config: cfg}, rights: k.rights}.View(&orrerypb.NamedRecord{Named: named})
 }
 
@@ -47,7 +50,7 @@ func (k Catalog) view(v *orrerypb.NamedView) api.NamedView {
 		return view
 	}
 	if view.Kind == api.KindPause {
-		if plan, err := orrery.ParsePause(wire.ToPause(named), k.Config); err == nil {
+		if plan, err := pause.Parse(wire.ToPause(named), k.Config); err == nil {
 			// A former version may name a deleted calendar.
 			view.Text = k.describePause(plan)
 			view.Warnings, view.WarningParts = api.SplitWarnings("", pause.Doubts(plan.Pause, k.Config, now)...)
@@ -62,7 +65,7 @@ func (k Catalog) view(v *orrerypb.NamedView) api.NamedView {
 	view.Text = "capacity " + string(view.Definition.Capacity) + ofScope(view.Definition)
 	view.Warnings, view.WarningParts = api.SplitWarnings("", view.Definition.Doubts(k.Config, now)...)
 	if view.Kind == api.KindCalendar {
-		view.Text = orrery.NewCalendars(wire.ToCalendar(named)).Describe(view.Name, k.Today())
+		view.Text = schedule.NewCalendars(wire.ToCalendar(named)).Describe(view.Name, k.Today())
 	}
 	view.Users = usersOf(v)
 	view.AllUsers = int(v.GetUses()) + len(v.GetPauses())
@@ -80,7 +83,7 @@ func ofScope(resource api.Named) string {
 
 // Redact hides the addresses and keys of a scope's receivers from all but its admins. References to secrets stay.
 func (k Catalog) Redact(named *orrerypb.Named) *orrerypb.Named {
-	if len(named.GetTeam().GetNotify()) == 0 || k.rights.May(orrery.RoleAdmin, named.GetName()) {
+	if len(named.GetTeam().GetNotify()) == 0 || k.rights.May(access.RoleAdmin, named.GetName()) {
 		return named
 	}
 	named = proto.CloneOf(named)
@@ -88,7 +91,7 @@ func (k Catalog) Redact(named *orrerypb.Named) *orrerypb.Named {
 		fields := strings.Fields(line)
 		for n, field := range fields {
 			if n > 0 && !strings.HasPrefix(field, "secret://") {
-				fields[n] = orrery.Redacted
+				fields[n] = option.Redacted
 			}
 		}
 		named.Team.Notify[i] = strings.Join(fields, " ")

@@ -3,15 +3,15 @@ package gateway
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 // Refusal is an error with the facts that a client can act on.
 type Refusal struct {
-	Cause *orrery.Error
+	Cause *check.Error
 
 	Mistakes   []api.Mistake // in the submitted definitions
 	Dependents []string      // what prevents a deletion
@@ -31,12 +31,12 @@ func (r *Refusal) Unwrap() error { return r.Cause }
 
 var (
 	// ErrClientGone ends work for a disconnected client.
-	ErrClientGone error = orrery.Errorf(orrery.Unavailable, "the client disconnected")
+	ErrClientGone error = check.Errorf(check.Unavailable, "the client disconnected")
 
 	// ErrWritesPaused rejects a write during a pause. Only an operator ends it, so clients should not
 	// retry every second.
 	ErrWritesPaused error = &Refusal{
-		Cause:  orrery.Errorf(orrery.Unavailable, store.WritesPausedText),
+		Cause:  check.Errorf(check.Unavailable, store.WritesPausedText),
 		Advice: ": run orrery resume --writes to allow them again", RetryAfter: time.Minute,
 	}
 )
@@ -49,5 +49,5 @@ func answerError(a *orrerypb.Answer) error {
 	case a.GetWritesPaused():
 		return ErrWritesPaused
 	}
-	return orrery.Errorf(orrery.Code(a.GetCode()), "%s", a.GetText())
+	return check.Errorf(check.Code(a.GetCode()), "%s", a.GetText())
 }

@@ -7,9 +7,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -22,18 +23,18 @@ func executionRequest(id uint64) *orrerypb.Request {
 
 // Execution reads the execution that a response is about, from the state or else from the archive. The error is
 // NotFound if neither has it, or the caller may not see it.
-func (c *Client) Execution(id orrery.ExecutionID) (*orrerypb.ExecutionRecord, error) {
+func (c *Client) Execution(id execution.ID) (*orrerypb.ExecutionRecord, error) {
 	defer c.ReportIndex()
 	record, err := c.PeekExecution(uint64(id))
-	if orrery.CodeOf(err) == orrery.NotFound {
+	if check.CodeOf(err) == check.NotFound {
 		return c.archivedExecution(uint64(id), err)
 	}
-	if orrery.Reason(record.GetReason()) == orrery.ReasonRestored { // it may have ended after the snapshot
+	if execution.Reason(record.GetReason()) == execution.ReasonRestored { // it may have ended after the snapshot
 		ended, err := c.archivedExecution(uint64(id), nil)
 		if archive.IsEndOf(ended, record) {
 			return ended, nil
 		}
-		if orrery.CodeOf(err) == orrery.Unavailable {
+		if check.CodeOf(err) == check.Unavailable {
 			c.Warn("", fmt.Sprintf("the archive cannot be read, so the outcome shown for execution %d may not "+
 				"be its real one", id))
 		}
@@ -135,7 +136,7 @@ func (c *Client) CompleteSince(r *orrerypb.ListExecutionsRequest) (time.Time, er
 	r.Before = 1
 	r.Values = false
 	response, err := c.read(executionsRequest(r))
-	if orrery.CodeOf(err) == orrery.NotFound { // the job was deleted meanwhile
+	if check.CodeOf(err) == check.NotFound { // the job was deleted meanwhile
 		err = nil
 	}
 	return wire.Time(response.GetCompleteSinceNs()), err

@@ -13,9 +13,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
+	"github.com/orrery-scheduler/orrery/internal/access"
 )
 
 // Gateway is what the clients of a member share. It is safe for concurrent use.
@@ -76,7 +76,7 @@ func (g *Gateway) Client(ctx context.Context, r Request) *Client {
 	if r.Listener == nil {
 		r.Listener = deaf{}
 	}
-	role := max(r.Role, orrery.RoleRead)
+	role := max(r.Role, access.RoleRead)
 	return &Client{
 		gateway: g, ctx: ctx, request: r,
 		reader: reader{
@@ -95,7 +95,7 @@ func (g *Gateway) AsMember(ctx context.Context) *Client { return g.Client(ctx, R
 type Request struct {
 	Caller Caller
 	From   string      // the caller's address, for the audit log
-	Role   orrery.Role // reads show only the scopes in which the caller has this role; at least read
+	Role   access.Role // reads show only the scopes in which the caller has this role; at least read
 
 	// OldClient is set for the command lines and Go clients of release 1.1.0 or earlier. They do not know the job keys
 	// that were added later, such as "rules" and "approval".

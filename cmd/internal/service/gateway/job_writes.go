@@ -1,8 +1,9 @@
 package gateway
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -51,7 +52,7 @@ func (c *Client) RenameJob(name, to string, version uint64) (Written, error) {
 		},
 	})
 	if isUnknownKind(err) {
-		err = orrery.Errorf(orrery.Conflict, "jobs can be renamed once all servers run this release")
+		err = check.Errorf(check.Conflict, "jobs can be renamed once all servers run this release")
 	}
 	return done, err
 }
@@ -79,7 +80,7 @@ const (
 func (c *Client) WriteJobs(all *orrerypb.WriteJobsRequest) (memo []byte, err error) {
 	for _, put := range all.Puts {
 		if err := c.checkKeysOf(put); err != nil {
-			return nil, NothingChanged{orrery.Errorf(orrery.Invalid, "%v", err)}
+			return nil, NothingChanged{check.Errorf(check.Invalid, "%v", err)}
 		}
 	}
 	request := &orrerypb.Request{Body: &orrerypb.Request_WriteJobs{WriteJobs: all}}
@@ -87,7 +88,7 @@ func (c *Client) WriteJobs(all *orrerypb.WriteJobsRequest) (memo []byte, err err
 		return nil, err
 	}
 	if err := c.checkSupported(request); err != nil {
-		return nil, NothingChanged{orrery.Errorf(orrery.CodeOf(err), "%v", err)}
+		return nil, NothingChanged{check.Errorf(check.CodeOf(err), "%v", err)}
 	}
 	if len(all.Puts)+len(all.Deletes) == 0 && request.RequestId == "" {
 		return all.Memo, nil
@@ -97,7 +98,7 @@ func (c *Client) WriteJobs(all *orrerypb.WriteJobsRequest) (memo []byte, err err
 			log(
 				LoggedAction(store.ActionUpdateJob),
 				put.GetJob().GetName(),
-				put.GetJob().GetMetadata()[orrery.ScopeKey],
+				put.GetJob().GetMetadata()[job.ScopeKey],
 			)
 		}
 		for _, deleted := range all.Deletes {
@@ -108,8 +109,8 @@ func (c *Client) WriteJobs(all *orrerypb.WriteJobsRequest) (memo []byte, err err
 	response, err := c.commit(request)
 	each(func(action, job, scope string) { c.request.Listener.Wrote(action, job, scope, err) })
 	c.reflects(response.GetAnswer().GetIndex())
-	if code := orrery.CodeOf(err); err != nil && code != orrery.Unknown {
-		err = NothingChanged{orrery.Errorf(code, "%v", err)}
+	if code := check.CodeOf(err); err != nil && code != check.Unknown {
+		err = NothingChanged{check.Errorf(code, "%v", err)}
 	}
 	return response.GetAnswer().GetMemo(), err
 }
@@ -123,7 +124,7 @@ func (c *Client) Try(r *orrerypb.TrialRequest) ([]*orrerypb.Objection, error) {
 }
 
 // NothingChanged is the error of a [Client.WriteJobs] that has certainly not happened.
-type NothingChanged struct{ Reason *orrery.Error }
+type NothingChanged struct{ Reason *check.Error }
 
 func (e NothingChanged) Error() string { return "nothing was changed: " + e.Reason.Text }
 func (e NothingChanged) Unwrap() error { return e.Reason }
@@ -131,23 +132,23 @@ func (e NothingChanged) Unwrap() error { return e.Reason }
 // JobAfter returns a job after its write. If the write does not have it, it reads the job again; if that is gone too,
 // it returns what the write itself determines of the definition job. The write has succeeded in any case, so the error
 // is Unknown.
-func (c *Client) JobAfter(w Written, job orrery.Job) (*orrerypb.JobView, error) {
+func (c *Client) JobAfter(w Written, job job.Job) (*orrerypb.JobView, error) {
 	if w.Job != nil {
 		return w.Job, nil
 	}
 	view, err := c.PeekJob(job.Name)
 	switch {
-	case orrery.CodeOf(err) == orrery.NotFound:
+	case check.CodeOf(err) == check.NotFound:
 		return w.ViewOf(job), nil
 	case err != nil:
-		return nil, orrery.Errorf(orrery.Unknown, "the write succeeded, but job %q could not be read afterwards: %v",
+		return nil, check.Errorf(check.Unknown, "the write succeeded, but job %q could not be read afterwards: %v",
 			job.Name, err)
 	}
 	return view, nil
 }
 
 // ViewOf returns a view of a job with only what the write itself determines.
-func (w Written) ViewOf(job orrery.Job) *orrerypb.JobView {
+func (w Written) ViewOf(job job.Job) *orrerypb.JobView {
 	return &orrerypb.JobView{
 		Record: &orrerypb.JobRecord{Version: w.GetVersion(), Job: wire.FromJob(job)},
 		State:  &orrerypb.JobState{Name: job.Name, Version: w.GetVersion(), Disabled: job.Disabled},

@@ -6,8 +6,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -16,7 +17,7 @@ import (
 func ScopeOf(v *orrerypb.JobView) string { return v.GetRecord().GetJob().GetMetadata()[api.ScopeKey] }
 
 // DefinitionOf returns the definition of a stored job; the zero value if v is nil.
-func DefinitionOf(v *orrerypb.JobView) orrery.Job { return wire.ToJob(v.GetRecord().GetJob()) }
+func DefinitionOf(v *orrerypb.JobView) job.Job { return wire.ToJob(v.GetRecord().GetJob()) }
 
 // Show converts a job for the caller.
 func (c *Client) Show(v *orrerypb.JobView) api.Job {
@@ -67,7 +68,7 @@ func (c *Client) LatestJob(name string) (*orrerypb.JobView, error) {
 // state may be newer.
 func (c *Client) JobForWrite(name string) (*orrerypb.JobView, error) {
 	view, err := c.Job(name)
-	if orrery.CodeOf(err) == orrery.NotFound {
+	if check.CodeOf(err) == check.NotFound {
 		return c.LatestJob(name)
 	}
 	return view, err

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -189,15 +189,15 @@ func (c *Client) WithPauses(members []api.Member) []api.Member {
 
 // SeesMember reports whether a member is among [Client.Members].
 func (c *Client) SeesMember(m api.Member) bool {
-	return m.Remote == nil || m.Remote.Scope == orrery.AllScopes || c.Sees(m.Remote.Scope)
+	return m.Remote == nil || m.Remote.Scope == access.AllScopes || c.Sees(m.Remote.Scope)
 }
 
 // Candidates returns the alive ones of [Client.Members], regardless of their load.
-func (c *Client) Candidates() []orrery.Candidate { return CandidatesOf(c.Members()) }
+func (c *Client) Candidates() []placement.Candidate { return CandidatesOf(c.Members()) }
 
 // CandidatesOf returns the alive ones of some members.
-func CandidatesOf(members []api.Member) []orrery.Candidate {
-	all := make([]orrery.Candidate, 0, len(members))
+func CandidatesOf(members []api.Member) []placement.Candidate {
+	all := make([]placement.Candidate, 0, len(members))
 	for _, m := range members {
 		if m.Status == api.MemberAlive {
 			all = append(all, candidateOf(m))
@@ -207,16 +207,16 @@ func CandidatesOf(members []api.Member) []orrery.Candidate {
 }
 
 // Disconnected returns the remote workers among [Client.Members] that are not connected.
-func (c *Client) Disconnected() []orrery.Candidate { return DisconnectedOf(c.Members()) }
+func (c *Client) Disconnected() []placement.Candidate { return DisconnectedOf(c.Members()) }
 
 // Failed returns the members among [Client.Members] that gossip considers failed, and the remote workers that are not
 // connected.
-func (c *Client) Failed() []orrery.Candidate { return failedOf(c.Members()) }
+func (c *Client) Failed() []placement.Candidate { return failedOf(c.Members()) }
 
 // DisconnectedOf returns the remote workers among some members that are not connected.
-func DisconnectedOf(members []api.Member) []orrery.Candidate { return OnlyRemote(failedOf(members)) }
+func DisconnectedOf(members []api.Member) []placement.Candidate { return OnlyRemote(failedOf(members)) }
 
-func failedOf(members []api.Member) (all []orrery.Candidate) {
+func failedOf(members []api.Member) (all []placement.Candidate) {
 	for _, m := range members {
 		if m.Status == api.MemberFailed {
 			all = append(all, candidateOf(m))
@@ -225,8 +225,8 @@ func failedOf(members []api.Member) (all []orrery.Candidate) {
 	return all
 }
 
-func candidateOf(m api.Member) orrery.Candidate {
-	return orrery.Candidate{
+func candidateOf(m api.Member) placement.Candidate {
+	return placement.Candidate{
 		Member:       m.Name,
 		Tags:         m.Tags,
 		Executors:    m.Executors,
@@ -244,23 +244,23 @@ func candidateOf(m api.Member) orrery.Candidate {
 }
 
 // IsRemote reports whether a member is a remote worker.
-func IsRemote(m orrery.Candidate) bool { return !m.Remote.IsZero() }
+func IsRemote(m placement.Candidate) bool { return !m.Remote.IsZero() }
 
 // WithoutRemote returns a copy of some members without the remote workers.
-func WithoutRemote(members []orrery.Candidate) []orrery.Candidate {
+func WithoutRemote(members []placement.Candidate) []placement.Candidate {
 	return slices.DeleteFunc(slices.Clone(members), IsRemote)
 }
 
 // OnlyRemote returns a copy of the remote workers among some members.
-func OnlyRemote(members []orrery.Candidate) []orrery.Candidate {
-	return slices.DeleteFunc(slices.Clone(members), func(m orrery.Candidate) bool { return !IsRemote(m) })
+func OnlyRemote(members []placement.Candidate) []placement.Candidate {
+	return slices.DeleteFunc(slices.Clone(members), func(m placement.Candidate) bool { return !IsRemote(m) })
 }
 
 // AsOrdinary returns a copy of some members in which remote workers take any job, as the others do.
-func AsOrdinary(members []orrery.Candidate) []orrery.Candidate {
+func AsOrdinary(members []placement.Candidate) []placement.Candidate {
 	members = slices.Clone(members)
 	for i := range members {
-		members[i].Remote = orrery.Remote{}
+		members[i].Remote = placement.Remote{}
 	}
 	return members
 }

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -54,7 +54,7 @@ func (c *Client) Named(kind, name string, former bool) ([]api.NamedView, error) 
 // is gone.
 func (c *Client) CalendarUser(name string) (user string, used bool, err error) {
 	views, err := c.namedViews(&orrerypb.ListNamedRequest{Kind: api.KindCalendar, Name: name})
-	if orrery.CodeOf(err) == orrery.NotFound {
+	if check.CodeOf(err) == check.NotFound {
 		return "", false, nil
 	} else if len(views) == 0 {
 		return "", false, err

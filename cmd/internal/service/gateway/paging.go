@@ -3,7 +3,7 @@ package gateway
 import (
 	"math"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // Range is a part of a list: from the index Start to before End.
@@ -51,7 +51,7 @@ func collectOnce[T any](
 		overlap := min(1, len(all))
 		limit := min(size, p.End-next) + overlap
 		got, found, err := fetch(uint64(next-overlap), wireLimit(max(limit, 1))) // at least one, to get the total
-		shrunk := overlap == 1 && orrery.CodeOf(err) == orrery.Invalid && !exceedsMessageSize(err)
+		shrunk := overlap == 1 && check.CodeOf(err) == check.Invalid && !exceedsMessageSize(err)
 		switch {
 		case err != nil && !shrunk:
 			return nil, 0, false, err

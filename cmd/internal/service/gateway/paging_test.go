@@ -8,8 +8,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -34,11 +34,11 @@ func TestPagingAChangingList(t *testing.T) {
 				limit = math.MaxInt32
 			}
 			if start > uint64(len(list)) {
-				return nil, 0, orrery.Invalidf("list: start %d is past the %d results", start, len(list))
+				return nil, 0, check.Invalidf("list: start %d is past the %d results", start, len(list))
 			}
 			page := slices.Clone(list[start:min(start+limit, uint64(len(list)))])
 			if len(page) > fits+1 { // a page of one and its overlap always fit
-				return nil, 0, orrery.Invalidf(
+				return nil, 0, check.Invalidf(
 					"the answer is longer than a message between members; ask for a page of it",
 				)
 			}
@@ -123,7 +123,7 @@ func (n narrow) Ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Response,
 	if limit := r.GetListExecutions().GetLimit(); limit > n.fits {
 		return &orrerypb.Response{
 			Answer: &orrerypb.Answer{
-				Code: string(orrery.Invalid),
+				Code: string(check.Invalid),
 				Text: "the answer is longer than a message between members",
 			},
 		}, nil

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -68,7 +68,7 @@ func (l *lister) Ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Response
 	response := l.state.Answer(r)
 	if len(response.Jobs) > l.fits {
 		return &orrerypb.Response{
-			Answer: &orrerypb.Answer{Code: string(orrery.Invalid), Text: "the answer is " + tooLongPhrase},
+			Answer: &orrerypb.Answer{Code: string(check.Invalid), Text: "the answer is " + tooLongPhrase},
 		}, nil
 	}
 	return response, nil

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -12,12 +12,12 @@ import (
 
 // Pipeline is a pipeline with its scope.
 type Pipeline struct {
-	orrery.Pipeline
+	access.Pipeline
 	Scope string
 }
 
 // PipelinesExpecting returns the pipelines that have the issuer and the audience of a token, by scope and name.
-func (c *Client) PipelinesExpecting(token orrery.IDToken) (all []Pipeline, err error) {
+func (c *Client) PipelinesExpecting(token access.IDToken) (all []Pipeline, err error) {
 	k, err := c.Catalog()
 	for key, record := range k.records {
 		for _, stored := range record.GetNamed().GetTeam().GetPipelines() {

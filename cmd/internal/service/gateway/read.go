@@ -7,7 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -55,12 +55,12 @@ func (c *Client) read(body *orrerypb.Request) (*orrerypb.Response, error) {
 	switch standing := g.member.Standing(); {
 	case !standing.CaughtUp && standing.Leader == "",
 		c.isLinearizable() && standing.Leader == "" && time.Since(standing.Since) > ElectionWait:
-		return nil, orrery.Errorf(orrery.Unavailable, "%s may not have the latest state: %s", g.self, standing.Waits)
+		return nil, check.Errorf(check.Unavailable, "%s may not have the latest state: %s", g.self, standing.Waits)
 	case !standing.CaughtUp, c.isLinearizable():
 		return c.readFromLeader(body)
 	}
 	response, err := c.send(body)
-	mayLackToken := orrery.CodeOf(err) == orrery.Forbidden && g.member.Leader() != ""
+	mayLackToken := check.CodeOf(err) == check.Forbidden && g.member.Leader() != ""
 	if (response != nil && response.GetIndex() < max(c.MinIndex(), g.confirmedIndex.Load())) || mayLackToken {
 		return c.readFromLeader(body)
 	}
@@ -99,7 +99,7 @@ func (c *Client) send(body *orrerypb.Request) (*orrerypb.Response, error) {
 	}
 	response, err := c.gateway.member.Ask(c.ctx, body)
 	if err != nil {
-		return nil, orrery.Errorf(orrery.Unknown, "it may or may not have happened: %v", err)
+		return nil, check.Errorf(check.Unknown, "it may or may not have happened: %v", err)
 	}
 	return response, answerError(response.GetAnswer())
 }

@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/receiver"
 )
@@ -15,7 +16,7 @@ func (c *Client) CheckReceivers() error {
 	knows := func(s Settings) bool { return s.Has(feature.Receivers) }
 	s, err := c.Settings()
 	if err == nil && !knows(s) && !knows(c.awaitSettings(knows)) {
-		return orrery.Errorf(orrery.Conflict, "receivers are managed here once all servers run this release")
+		return check.Errorf(check.Conflict, "receivers are managed here once all servers run this release")
 	}
 	return err
 }
@@ -33,16 +34,16 @@ func (c *Client) PutReceiver(id receiver.ID, address string) error {
 	case err != nil:
 		return err
 	case exists && base(former) != base(id):
-		return orrery.Errorf(orrery.Conflict, "receiver %s is for %s: delete it first, or choose another name",
+		return check.Errorf(check.Conflict, "receiver %s is for %s: delete it first, or choose another name",
 			id.Name, base(former))
 	case !exists && len(all) >= receiver.Max:
-		return orrery.Errorf(orrery.Conflict, "the cluster has %d receivers, the maximum: delete one", len(all))
+		return check.Errorf(check.Conflict, "the cluster has %d receivers, the maximum: delete one", len(all))
 	case exists && former != id: // the option is part of the secret's name
 		if err := c.Part("/former").RemoveSecret(former.SecretName(), false); err != nil {
 			return err
 		}
 	}
-	return c.PutSecret(id.SecretName(), api.SecretValue{Value: address, Admin: true, Scope: orrery.AllScopes})
+	return c.PutSecret(id.SecretName(), api.SecretValue{Value: address, Admin: true, Scope: access.AllScopes})
 }
 
 // checkService fails with Conflict while a server may run a release that would ignore a service.
@@ -53,7 +54,7 @@ func (c *Client) checkService(service string) error {
 	knows := func(s Settings) bool { return s.Has(feature.Incidents) }
 	s, err := c.Settings()
 	if err == nil && !knows(s) && !knows(c.awaitSettings(knows)) {
-		return orrery.Errorf(orrery.Conflict, "the service %s can be used once all servers run this release", service)
+		return check.Errorf(check.Conflict, "the service %s can be used once all servers run this release", service)
 	}
 	return err
 }
@@ -66,7 +67,7 @@ func (c *Client) DeleteReceiver(name string) error {
 	}
 	id, exists := all[name]
 	if !exists {
-		c = c.Unless(orrery.Errorf(orrery.NotFound, "the cluster stores no receiver %q", name))
+		c = c.Unless(check.Errorf(check.NotFound, "the cluster stores no receiver %q", name))
 	}
 	return c.RemoveSecret(id.SecretName(), false)
 }

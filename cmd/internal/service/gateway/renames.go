@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -109,7 +109,7 @@ func (c *Client) formerNames(name string) (Names, error) {
 		return nil, nil
 	}
 	job, err := c.PeekJob(name)
-	if orrery.CodeOf(err) == orrery.NotFound {
+	if check.CodeOf(err) == check.NotFound {
 		return nil, nil
 	}
 	return job.GetState().GetFormerNames(), err

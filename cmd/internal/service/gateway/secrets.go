@@ -3,11 +3,12 @@ package gateway
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -101,8 +102,8 @@ func (c *Client) mayChangeSecret(name string, admin bool) error {
 		return err
 	}
 	if admin || slices.ContainsFunc(known, (*orrerypb.SecretView).GetAdmin) {
-		return orrery.Errorf(
-			orrery.Forbidden,
+		return check.Errorf(
+			check.Forbidden,
 			"secret %q is reserved for jobs written by admins and needs the role admin in the whole cluster; %s",
 			name,
 			c.Caller().Describe(),
@@ -112,8 +113,8 @@ func (c *Client) mayChangeSecret(name string, admin bool) error {
 }
 
 // Seal checks the values of parameters and encrypts the secret ones, which the leader can no longer check.
-func (c *Client) Seal(params orrery.Params, values map[string]string) (*orrerypb.Values, error) {
-	if err := params.Check(orrery.Given{Values: values}); err != nil {
+func (c *Client) Seal(params job.Params, values map[string]string) (*orrerypb.Values, error) {
+	if err := params.Check(job.Given{Values: values}); err != nil {
 		return nil, err
 	}
 	given, err := c.SealUnchecked(params, values)
@@ -121,7 +122,7 @@ func (c *Client) Seal(params orrery.Params, values map[string]string) (*orrerypb
 }
 
 // SealUnchecked is Seal for values that the caller has checked.
-func (c *Client) SealUnchecked(params orrery.Params, values map[string]string) (orrery.Given, error) {
+func (c *Client) SealUnchecked(params job.Params, values map[string]string) (job.Given, error) {
 	return params.Seal(values, c.gateway.vault.Seal)
 }
 
@@ -135,7 +136,7 @@ func (c *Client) SealResults(
 	if err != nil || key == nil || !s.Has(feature.HandOver) {
 		return results, nil, err
 	}
-	shown, hidden := orrery.HideResults(results, secret, task.Masks(nil).ApplyWith)
+	shown, hidden := job.HideResults(results, secret, task.Masks(nil).ApplyWith)
 	sealed, err = vault.SealResults(key, hidden)
 	return shown, sealed, err
 }

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -70,7 +70,7 @@ func (c *Client) storedSelection(filter string) ([]string, error) {
 	var text []byte
 	for i := 0; ; i++ {
 		answer, err := c.Part(selectionKey(i)).recall()
-		if orrery.CodeOf(err) == orrery.NotFound && i == 0 {
+		if check.CodeOf(err) == check.NotFound && i == 0 {
 			return nil, nil
 		}
 		if err != nil {
@@ -94,7 +94,7 @@ func (c *Client) storedSelection(filter string) ([]string, error) {
 	case err != nil:
 		return nil, fmt.Errorf("read the stored selection of this key: %w", err)
 	case first.Filter != filter:
-		return nil, orrery.Errorf(orrery.Conflict, "Idempotency-Key: already used with the filter %q", first.Filter)
+		return nil, check.Errorf(check.Conflict, "Idempotency-Key: already used with the filter %q", first.Filter)
 	}
 	return append([]string{}, first.Jobs...), nil
 }

@@ -5,10 +5,12 @@ import (
 	"hash/fnv"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/restore"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -17,7 +19,7 @@ import (
 // Settings are the switches of the whole cluster.
 type Settings struct {
 	Index  uint64 // of the log entry that they reflect
-	Config orrery.ClusterConfig
+	Config job.ClusterConfig
 
 	// There are two pauses: Dkron's stops writes to jobs while scheduling continues, Orrery's stops the schedule.
 	SchedulePaused, WritesPaused bool
@@ -125,22 +127,22 @@ func (s Settings) ConfigVersion() uint64 {
 }
 
 // SetConfig replaces the configuration that all members share.
-func (c *Client) SetConfig(cfg orrery.ClusterConfig) error { return c.setConfig(cfg, nil) }
+func (c *Client) SetConfig(cfg job.ClusterConfig) error { return c.setConfig(cfg, nil) }
 
 // SetConfigIf is SetConfig if the configuration still has a [Settings.ConfigVersion]. Otherwise the error is Conflict.
-func (c *Client) SetConfigIf(cfg orrery.ClusterConfig, version uint64) error {
+func (c *Client) SetConfigIf(cfg job.ClusterConfig, version uint64) error {
 	s, err := c.LatestSettings()
 	if err != nil {
 		return err
 	}
 	if s.ConfigVersion() != version {
-		c = c.Unless(orrery.Errorf(orrery.Conflict, "the settings have changed meanwhile: read them again"))
+		c = c.Unless(check.Errorf(check.Conflict, "the settings have changed meanwhile: read them again"))
 	}
 	return c.setConfig(cfg, s.stored)
 }
 
-func (c *Client) setConfig(cfg orrery.ClusterConfig, replaces *orrerypb.ClusterConfig) error {
-	if cfg.Compat != orrery.CompatDefault {
+func (c *Client) setConfig(cfg job.ClusterConfig, replaces *orrerypb.ClusterConfig) error {
+	if cfg.Compat != schedule.CompatDefault {
 		c.Await(Features{Compat: true})
 	}
 	_, err := c.write(change{

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -125,11 +125,11 @@ func (k Catalog) NamedGroups(groups []string) []string {
 	named := map[string]bool{}
 	for _, record := range k.records {
 		for _, grant := range record.GetNamed().GetTeam().GetRoles() {
-			named[orrery.FoldGroup(grant.GetGroup())] = true
+			named[access.FoldGroup(grant.GetGroup())] = true
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(groups), func(group string) bool {
-		return !named[orrery.FoldGroup(group)] && !named[orrery.GroupPrefix+orrery.FoldGroup(group)]
+		return !named[access.FoldGroup(group)] && !named[access.GroupPrefix+access.FoldGroup(group)]
 	})
 }
 

@@ -5,8 +5,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -14,8 +16,8 @@ import (
 // servers are upgraded. This file knows how either shows.
 
 // ErrOlderRelease means that the servers cannot answer a request until they are upgraded.
-var ErrOlderRelease error = orrery.Errorf(
-	orrery.Unavailable, "the servers run an older release that does not support this: upgrade the cluster first",
+var ErrOlderRelease error = check.Errorf(
+	check.Unavailable, "the servers run an older release that does not support this: upgrade the cluster first",
 )
 
 // The Gateway actor of every release refuses with these phrases, and with the code Invalid.
@@ -25,12 +27,12 @@ const (
 )
 
 func isUnknownKind(err error) bool {
-	return orrery.CodeOf(err) == orrery.Invalid && strings.Contains(err.Error(), unknownKindPhrase)
+	return check.CodeOf(err) == check.Invalid && strings.Contains(err.Error(), unknownKindPhrase)
 }
 
 // exceedsMessageSize reports whether a response was too long for a message.
 func exceedsMessageSize(err error) bool {
-	return orrery.CodeOf(err) == orrery.Invalid && strings.Contains(err.Error(), tooLongPhrase)
+	return check.CodeOf(err) == check.Invalid && strings.Contains(err.Error(), tooLongPhrase)
 }
 
 // maxAskDelay is the longest delay between the tries of readUpgraded, which add up to three seconds.
@@ -65,8 +67,8 @@ func (c *Client) untilUpgraded(read func() (*orrerypb.Response, error)) (*orrery
 func (c *Client) checkSearches() error {
 	s, err := c.Settings()
 	if err == nil && !s.Has(feature.Searches) {
-		return orrery.Errorf(
-			orrery.Conflict, "descriptions and the keys of bookings are searched once all servers run this release",
+		return check.Errorf(
+			check.Conflict, "descriptions and the keys of bookings are searched once all servers run this release",
 		)
 	}
 	return err
@@ -77,7 +79,7 @@ func (c *Client) checkWorkers() error {
 	knows := func(s Settings) bool { return s.Has(feature.Workers) }
 	s, err := c.Settings()
 	if err == nil && !knows(s) && !knows(c.awaitSettings(knows)) {
-		return orrery.Errorf(orrery.Conflict, "role worker: remote workers need this release on all servers: upgrade them first; orrery member list shows their versions")
+		return check.Errorf(check.Conflict, "role worker: remote workers need this release on all servers: upgrade them first; orrery member list shows their versions")
 	}
 	return err
 }
@@ -92,7 +94,7 @@ func (c *Client) readIfKnown(body *orrerypb.Request) (*orrerypb.Response, error)
 }
 
 // isUnknownFilter reports whether an older release has refused the status or the order of a valid list of jobs.
-func isUnknownFilter(err error) bool { return orrery.CodeOf(err) == orrery.Invalid }
+func isUnknownFilter(err error) bool { return check.CodeOf(err) == check.Invalid }
 
 // checkFiltersApplied checks that the server applied the filters. An older release ignores them, and is recognized by
 // returning a total. Without filters, its response is still correct.
@@ -128,8 +130,8 @@ type Features struct {
 }
 
 // FeaturesOf returns what it takes to store a job with its counters, which may be nil.
-func FeaturesOf(job orrery.Job, tally *orrerypb.Tally) Features {
-	return Features{Tally: tally != nil, Compat: job.Compat != orrery.CompatDefault}
+func FeaturesOf(job job.Job, tally *orrerypb.Tally) Features {
+	return Features{Tally: tally != nil, Compat: job.Compat != schedule.CompatDefault}
 }
 
 // Supports reports whether the state's version has the features.
@@ -161,8 +163,8 @@ func (c *Client) awaitSettings(suffice func(Settings) bool) (latest Settings) {
 // an older release.
 func CheckSealed(secret *orrerypb.SecretView) error {
 	if len(secret.GetSealed()) == 0 {
-		return orrery.Errorf(
-			orrery.Unavailable,
+		return check.Errorf(
+			check.Unavailable,
 			"the leader runs an older release that cannot test jobs with secrets: upgrade the cluster first",
 		)
 	}

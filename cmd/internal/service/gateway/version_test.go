@@ -5,7 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -17,20 +18,20 @@ func TestListsOfAnOlderRelease(t *testing.T) {
 		total uint64
 		found []*orrerypb.ExecutionRecord
 		more  uint64
-		code  orrery.Code
+		code  check.Code
 	}{
 		"a newer one":  {&orrerypb.ListExecutionsRequest{Member: "m"}, 0, two, 0, ""},
 		"all":          {&orrerypb.ListExecutionsRequest{}, 2, two, 0, ""},
 		"some":         {&orrerypb.ListExecutionsRequest{}, 3, two, 8, ""},
 		"none of some": {&orrerypb.ListExecutionsRequest{}, 3, nil, 0, ""},
-		"before":       {&orrerypb.ListExecutionsRequest{Before: 1}, 2, two, 0, orrery.Unavailable},
-		"outcomes":     {&orrerypb.ListExecutionsRequest{Outcomes: []uint32{1}}, 2, two, 0, orrery.Unavailable},
-		"causes":       {&orrerypb.ListExecutionsRequest{Causes: []uint32{1}}, 2, two, 0, orrery.Unavailable},
-		"reasons":      {&orrerypb.ListExecutionsRequest{Reasons: []string{"exit"}}, 2, two, 0, orrery.Unavailable},
-		"members":      {&orrerypb.ListExecutionsRequest{Member: "m"}, 2, two, 0, orrery.Unavailable},
+		"before":       {&orrerypb.ListExecutionsRequest{Before: 1}, 2, two, 0, check.Unavailable},
+		"outcomes":     {&orrerypb.ListExecutionsRequest{Outcomes: []uint32{1}}, 2, two, 0, check.Unavailable},
+		"causes":       {&orrerypb.ListExecutionsRequest{Causes: []uint32{1}}, 2, two, 0, check.Unavailable},
+		"reasons":      {&orrerypb.ListExecutionsRequest{Reasons: []string{"exit"}}, 2, two, 0, check.Unavailable},
+		"members":      {&orrerypb.ListExecutionsRequest{Member: "m"}, 2, two, 0, check.Unavailable},
 	} {
 		response := &orrerypb.Response{Total: c.total, Executions: c.found}
-		if err := checkFiltersApplied(c.req, response); orrery.CodeOf(err) != c.code || response.GetMore() != c.more {
+		if err := checkFiltersApplied(c.req, response); check.CodeOf(err) != c.code || response.GetMore() != c.more {
 			t.Errorf("%s: %v, more before %d; want %q and %d", name, err, response.GetMore(), c.code, c.more)
 		}
 	}
@@ -43,17 +44,17 @@ type refusing struct {
 }
 
 func (r refusing) Ask(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
-	return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.Invalid), Text: r.text}}, nil
+	return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(check.Invalid), Text: r.text}}, nil
 }
 
 // A feature that an older server lacks is left out. Any other refusal is an error.
 func TestOnlyAnUnknownRequestMeansAnOlderRelease(t *testing.T) {
-	for text, want := range map[string]orrery.Code{
+	for text, want := range map[string]check.Code{
 		"a request of a kind that this member does not know": "",
-		"forecast: no name": orrery.Invalid,
+		"forecast: no name": check.Invalid,
 	} {
 		_, err := New(refusing{text: text}, Options{}).AsMember(t.Context()).Forecasts("a")
-		if orrery.CodeOf(err) != want {
+		if check.CodeOf(err) != want {
 			t.Errorf("refused with %q: %v, want the code %q", text, err, want)
 		}
 	}
@@ -75,7 +76,7 @@ func TestAListNeedsTheVersionOfItsJobs(t *testing.T) {
 		for _, job := range []*orrerypb.Job{
 			{Each: &orrerypb.Each{Shards: 2}},
 			{
-				Executor:       orrery.ExecutorDocker,
+				Executor:       option.ExecutorDocker,
 				ExecutorConfig: map[string]string{"image": "busybox", "args": `["true"]`},
 			},
 		} {
@@ -83,9 +84,9 @@ func TestAListNeedsTheVersionOfItsJobs(t *testing.T) {
 			list := &orrerypb.Request{
 				Body: &orrerypb.Request_WriteJobs{WriteJobs: &orrerypb.WriteJobsRequest{Puts: puts}},
 			}
-			for version, want := range map[uint32]orrery.Code{6: orrery.Unavailable, 7: ""} {
+			for version, want := range map[uint32]check.Code{6: check.Unavailable, 7: ""} {
 				err := New(atVersion{version: version}, Options{}).AsMember(t.Context()).checkSupported(list)
-				if orrery.CodeOf(err) != want {
+				if check.CodeOf(err) != want {
 					t.Errorf("%v at version %d: %v, want the code %q", job, version, err, want)
 				}
 			}

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -68,7 +68,7 @@ func (c *Client) checkWorkerLives(what string) error {
 	knows := func(s Settings) bool { return s.Has(feature.WorkerLives) }
 	s, err := c.Settings()
 	if err == nil && !knows(s) && !knows(c.awaitSettings(knows)) {
-		return orrery.Errorf(orrery.Conflict,
+		return check.Errorf(check.Conflict,
 			"%s needs this release on all servers: upgrade them first; orrery member list shows their versions", what)
 	}
 	return err

@@ -3,8 +3,8 @@ package gateway
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -16,7 +16,7 @@ import (
 // maxKey limits the idempotency key, in bytes.
 const maxKey = 200
 
-var errKeyReused = orrery.Errorf(orrery.Conflict, "Idempotency-Key: already used for a different request")
+var errKeyReused = check.Errorf(check.Conflict, "Idempotency-Key: already used for a different request")
 
 // Written is the result of a write. After an error, Answer is the state's refusal, or nil.
 type Written struct {
@@ -40,7 +40,7 @@ func (c Client) Unless(rejection error) *Client {
 // MayBeRetry reports whether err is a NotFound that an earlier try may not have had. The write should then be sent
 // anyway, since the state also stores its own refusals.
 func (c *Client) MayBeRetry(err error) bool {
-	return c.request.Key != "" && orrery.CodeOf(err) == orrery.NotFound
+	return c.request.Key != "" && check.CodeOf(err) == check.NotFound
 }
 
 // change is a write.
@@ -108,7 +108,7 @@ func (c *Client) sign(body *orrerypb.Request) error {
 	body.Author = c.Author()
 	key := c.request.Key
 	if len(key) > maxKey {
-		return orrery.Invalidf("Idempotency-Key of %d bytes: expected at most %d", len(key), maxKey)
+		return check.Invalidf("Idempotency-Key of %d bytes: expected at most %d", len(key), maxKey)
 	}
 	if key != "" {
 		body.RequestId = "api/" + c.Caller().keySpace() + "/" + key + c.part
@@ -116,7 +116,7 @@ func (c *Client) sign(body *orrerypb.Request) error {
 	if issued := c.request.Issued; issued != "" {
 		at, err := time.Parse(time.RFC3339Nano, issued)
 		if err != nil {
-			return orrery.Invalidf("X-Orrery-Issued %q: expected a time such as 2027-01-31T08:00:00Z", issued)
+			return check.Invalidf("X-Orrery-Issued %q: expected a time such as 2027-01-31T08:00:00Z", issued)
 		}
 		body.IssuedNs = wire.Nanos(at)
 	}
@@ -137,9 +137,9 @@ func (c *Client) commit(body *orrerypb.Request) (*orrerypb.Response, error) {
 	if body.GetWriteToken() != nil || body.GetWriteNamed().GetNamed().GetKind() == api.KindScope {
 		g.rightsChanged()
 	}
-	if orrery.CodeOf(err) == orrery.Unavailable {
+	if check.CodeOf(err) == check.Unavailable {
 		if standing := g.member.Standing(); standing.Leader == "" {
-			err = orrery.Errorf(orrery.Unavailable, "%v: %s", err, standing.Waits)
+			err = check.Errorf(check.Unavailable, "%v: %s", err, standing.Waits)
 		}
 	}
 	return response, err
@@ -147,7 +147,7 @@ func (c *Client) commit(body *orrerypb.Request) (*orrerypb.Response, error) {
 
 // firstAnswer returns the answer to an earlier try that succeeded, or else the client's rejection.
 func (c *Client) firstAnswer() (*orrerypb.Answer, error) {
-	if c.request.Key != "" && orrery.CodeOf(c.rejection) != orrery.Unavailable { // then there is nobody to ask
+	if c.request.Key != "" && check.CodeOf(c.rejection) != check.Unavailable { // then there is nobody to ask
 		if answer, err := c.recall(); err == nil {
 			return answer, nil
 		}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -24,14 +24,14 @@ func (m remembering) Ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Resp
 	case recall == nil:
 		*m.writes++
 	case recall.GetRequestId() != m.id:
-		return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.NotFound)}}, nil
+		return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(check.NotFound)}}, nil
 	}
 	return &orrerypb.Response{Answer: m.answer}, nil
 }
 
 // A request that is rejected now writes nothing, and gets the answer to its first try if there was one of its kind.
 func TestARejectedRetryGetsItsFirstAnswer(t *testing.T) {
-	invalid, unavailable := orrery.Invalidf("no such calendar"), orrery.Errorf(orrery.Unavailable, "no leader")
+	invalid, unavailable := check.Invalidf("no such calendar"), check.Errorf(check.Unavailable, "no leader")
 	for name, test := range map[string]struct {
 		caller, key string
 		first       *orrerypb.Answer

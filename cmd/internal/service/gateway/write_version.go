@@ -4,7 +4,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -18,12 +18,12 @@ func (c *Client) checkSupported(r *orrerypb.Request) error {
 	if command == nil {
 		return nil
 	}
-	check, isListed := earlierChecks[kind]
+	verify, isListed := earlierChecks[kind]
 	if !isListed {
-		check = defaultCheck
+		verify = defaultCheck
 	}
 	needs := store.NeedsVersion(command)
-	if !feature.Has(needs, check.from) {
+	if !feature.Has(needs, verify.from) {
 		return nil
 	}
 	suffice := func(s Settings) bool { return s.Has(feature.Of(needs)) }
@@ -33,7 +33,7 @@ func (c *Client) checkSupported(r *orrerypb.Request) error {
 	}
 	s = c.awaitSettings(suffice)
 	if err := store.CheckRaised(command, max(s.version, feature.Basics.Version())); err != nil {
-		return orrery.Errorf(check.code, "%v", err)
+		return check.Errorf(verify.code, "%v", err)
 	}
 	return nil
 }
@@ -41,24 +41,24 @@ func (c *Client) checkSupported(r *orrerypb.Request) error {
 // versionCheck says which writes of one kind the member checks itself.
 type versionCheck struct {
 	from feature.Feature // a write that needs only older versions is left to the leader
-	code orrery.Code     // the code with which the leader would refuse the write
+	code check.Code      // the code with which the leader would refuse the write
 }
 
 // defaultCheck covers every kind of write from version 9 on, so a new field needs nothing in this file.
-var defaultCheck = versionCheck{feature.Of(9), orrery.Conflict}
+var defaultCheck = versionCheck{feature.Of(9), check.Conflict}
 
 // earlierChecks lists the kinds of requests that gained fields before version 9. The list is closed.
 var earlierChecks = map[protoreflect.Name]versionCheck{
-	"put_job":      {feature.Compat, orrery.Unavailable},
-	"write_jobs":   {feature.FanOut, orrery.Unavailable},
-	"put_secret":   {feature.Scopes, orrery.Unavailable},
-	"write_named":  {feature.Pipelines, orrery.Unavailable},
-	"repair":       {feature.BookingRetries, orrery.Conflict},
-	"repair_items": {feature.ItemRows, orrery.Conflict},
-	"cancel_items": {feature.ItemRows, orrery.Conflict},
-	"run_items":    {feature.ItemRows, orrery.Conflict},
-	"set_archive":  {feature.Archive, orrery.Conflict},
-	"config":       {feature.Compat, orrery.Conflict},
+	"put_job":      {feature.Compat, check.Unavailable},
+	"write_jobs":   {feature.FanOut, check.Unavailable},
+	"put_secret":   {feature.Scopes, check.Unavailable},
+	"write_named":  {feature.Pipelines, check.Unavailable},
+	"repair":       {feature.BookingRetries, check.Conflict},
+	"repair_items": {feature.ItemRows, check.Conflict},
+	"cancel_items": {feature.ItemRows, check.Conflict},
+	"run_items":    {feature.ItemRows, check.Conflict},
+	"set_archive":  {feature.Archive, check.Conflict},
+	"config":       {feature.Compat, check.Conflict},
 }
 
 var (

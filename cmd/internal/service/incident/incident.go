@@ -12,8 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // Survey is all that needs a person at one time.
@@ -60,11 +61,11 @@ type Entry struct {
 	Acknowledged bool
 
 	// Of a job.
-	Execution   uint64     // that shows it; 0: none
-	Member      string     // on which that has failed; "": none, or several
-	Definition  orrery.Job // with its defaults
-	Failures    int        // in a row
-	LastSuccess time.Time  // or else when it was created
+	Execution   uint64    // that shows it; 0: none
+	Member      string    // on which that has failed; "": none, or several
+	Definition  job.Job   // with its defaults
+	Failures    int       // in a row
+	LastSuccess time.Time // or else when it was created
 }
 
 // Severity is how urgent an incident is, in the words of PagerDuty.
@@ -113,7 +114,7 @@ type Audience struct {
 	Includes func(Entry) bool
 
 	// When returns the events that the jobs of a scope report unless they choose others; 0: the default.
-	When func(scope string) orrery.News
+	When func(scope string) job.News
 }
 
 // Gather returns the incidents of an audience, in the order of the survey.
@@ -155,31 +156,31 @@ func Gather(s Survey, to Audience) []Incident {
 }
 
 // newsOf returns the event that stands for a kind in a job's list `notify.when`, or 0 if no list can turn it off.
-func newsOf(kind attention.Kind) orrery.News {
+func newsOf(kind attention.Kind) job.News {
 	switch kind {
 	case attention.Failed, attention.Paused, attention.Stranded, attention.Notification:
-		return orrery.NewsFailure
+		return job.NewsFailure
 	case attention.Late:
-		return orrery.NewsLate
+		return job.NewsLate
 	case attention.Slow:
-		return orrery.NewsSlow
+		return job.NewsSlow
 	case attention.Stuck:
 		return 0
 	}
-	return orrery.NewsMissed // in all other kinds, work does not start
+	return job.NewsMissed // in all other kinds, work does not start
 }
 
 // isReported reports whether a job's own settings let an entry reach shared receivers. when is as in [Audience].
-func (e Entry) isReported(when orrery.News) bool {
-	occasion := orrery.Occasion{News: newsOf(e.Kind)}
+func (e Entry) isReported(when job.News) bool {
+	occasion := job.Occasion{News: newsOf(e.Kind)}
 	switch occasion.News {
 	case 0:
-		return e.Definition.Notify.On != orrery.NotifyNever
-	case orrery.NewsFailure:
-		occasion.Ended = orrery.OutcomeFailed
+		return e.Definition.Notify.On != job.NotifyNever
+	case job.NewsFailure:
+		occasion.Ended = execution.OutcomeFailed
 	}
-	_, members := e.Definition.Receivers(orrery.ClusterNotify{After: orrery.NotifyEndsAll, When: when}, occasion)
-	return members == orrery.AudienceAll
+	_, members := e.Definition.Receivers(job.ClusterNotify{After: job.NotifyEndsAll, When: when}, occasion)
+	return members == job.AudienceAll
 }
 
 // isHeldBack reports whether a job has asked for patience with a failed or missed run. Work that is still undone after a

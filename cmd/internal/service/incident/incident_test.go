@@ -11,11 +11,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/incident"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -23,7 +23,7 @@ var epoch = time.Date(2027, 3, 1, 0, 0, 0, 0, time.UTC)
 
 var everybody = incident.Audience{
 	Includes: func(incident.Entry) bool { return true },
-	When:     func(string) orrery.News { return 0 },
+	When:     func(string) job.News { return 0 },
 }
 
 // entry reads "backup failed", "backup failed member:db1" or "member:db1". A "!" at the end acknowledges it.
@@ -212,7 +212,7 @@ func TestOpenIncidentsBecomeThoseOfTheStatus(t *testing.T) {
 }
 
 func TestAJobChoosesItsIncidents(t *testing.T) {
-	type notify = orrery.Notify
+	type notify = job.Notify
 	for name, c := range map[string]struct {
 		notify   notify
 		kind     attention.Kind
@@ -222,11 +222,11 @@ func TestAJobChoosesItsIncidents(t *testing.T) {
 	}{
 		"by default":                  {notify{}, attention.Failed, 1, 0, true},
 		"slow, by default":            {notify{}, attention.Slow, 0, 0, false},
-		"slow, on request":            {notify{When: orrery.NewsSlow}, attention.Slow, 0, 0, true},
-		"never":                       {notify{On: orrery.NotifyNever}, attention.Stuck, 0, 0, false},
-		"stuck, whatever the list":    {notify{When: orrery.NewsLate}, attention.Stuck, 0, 0, true},
-		"a failure outside the list":  {notify{When: orrery.NewsMissed}, attention.Failed, 1, 0, false},
-		"no member, on failure":       {notify{On: orrery.NotifyFailure}, attention.Unplaced, 0, 0, false},
+		"slow, on request":            {notify{When: job.NewsSlow}, attention.Slow, 0, 0, true},
+		"never":                       {notify{On: job.NotifyNever}, attention.Stuck, 0, 0, false},
+		"stuck, whatever the list":    {notify{When: job.NewsLate}, attention.Stuck, 0, 0, true},
+		"a failure outside the list":  {notify{When: job.NewsMissed}, attention.Failed, 1, 0, false},
+		"no member, on failure":       {notify{On: job.NotifyFailure}, attention.Unplaced, 0, 0, false},
 		"too few failures":            {notify{AlertAfterFailures: 3}, attention.Failed, 2, 2 * time.Hour, false},
 		"enough failures":             {notify{AlertAfterFailures: 3}, attention.Failed, 3, 2 * time.Hour, true},
 		"too soon":                    {notify{AlertAfter: 3 * time.Hour}, attention.Missed, 0, 2 * time.Hour, false},

@@ -3,10 +3,10 @@ package output
 import (
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // An [api.Execution] comes with the output that the state has, which is only the end of a long one. This file replaces
@@ -129,7 +129,7 @@ func truncateOutput(x *api.Execution, limit int) {
 	}
 }
 
-func latestAttempt(x *api.Execution) orrery.AttemptID {
+func latestAttempt(x *api.Execution) execution.AttemptID {
 	_, slot, _ := api.ParseExecutionID(x.ID) // we formatted the id
-	return orrery.AttemptID{Execution: orrery.ExecutionID(x.Group), Slot: slot, N: x.Attempt}
+	return execution.AttemptID{Execution: execution.ID(x.Group), Slot: slot, N: x.Attempt}
 }

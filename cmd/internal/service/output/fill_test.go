@@ -5,9 +5,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 func TestTruncatedOutputKeepsItsReason(t *testing.T) {
@@ -74,7 +74,7 @@ type tails struct {
 	read []string
 }
 
-func (s *tails) Tail(a orrery.AttemptID, _ spool.Stream, _ int) ([]byte, error) {
+func (s *tails) Tail(a execution.AttemptID, _ spool.Stream, _ int) ([]byte, error) {
 	s.read = append(s.read, fmt.Sprintf("%d.%d of attempt %d", a.Execution, a.Slot, a.N))
 	return []byte("the whole"), nil
 }
@@ -104,4 +104,4 @@ func TestListsReadOnlyTruncatedOutputs(t *testing.T) {
 	}
 }
 
-func (*tails) CreatedNs(orrery.AttemptID) int64 { return 0 }
+func (*tails) CreatedNs(execution.AttemptID) int64 { return 0 }

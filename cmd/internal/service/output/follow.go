@@ -7,11 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	wire "github.com/orrery-scheduler/orrery/proto"
 )
@@ -24,7 +25,7 @@ const (
 )
 
 // ErrEndless says that a remote worker has sent more than the output of any attempt. No retry helps.
-var ErrEndless = orrery.Errorf(orrery.Conflict,
+var ErrEndless = check.Errorf(check.Conflict,
 	"the output is cut off: its remote worker has sent more than %d MiB, "+
 		"which is more than an agent keeps for one attempt",
 	spool.MaxFile>>20)
@@ -85,7 +86,7 @@ func (r *Reader) Follow(c *gateway.Client, p Part, q Query, from Position, to Ev
 // isAssigned reports whether the part has an attempt, or will never have one. An execution that runs outside the
 // cluster counts only once it is closed, since its output arrives with its end.
 func (p Part) isAssigned() bool {
-	if orrery.State(p.Execution.GetState()) == orrery.StateClosed {
+	if execution.State(p.Execution.GetState()) == execution.StateClosed {
 		return true
 	}
 	slots := p.Execution.GetSlots()
@@ -130,7 +131,7 @@ func (f *follower) followOwnSpool() error {
 			return err
 		}
 		execution, err := f.client.PeekExecution(uint64(a.ID.Execution))
-		if orrery.CodeOf(err) == orrery.NotFound { // it has ended
+		if check.CodeOf(err) == check.NotFound { // it has ended
 			break
 		} else if err != nil {
 			return err
@@ -148,7 +149,7 @@ func (f *follower) followOwnSpool() error {
 
 func (f *follower) followMember() error {
 	err := f.to.RelayMember(f.attempt.Record.GetMember())
-	if orrery.CodeOf(err) != orrery.Unavailable || !f.attempt.hasEnded() {
+	if check.CodeOf(err) != check.Unavailable || !f.attempt.hasEnded() {
 		return err
 	}
 	f.endFromArchive(f.reader.explainUnreachable(f.attempt, err))
@@ -189,13 +190,13 @@ func (f *follower) follow(read readRecords) error {
 	offset := f.from.Offset
 	for {
 		end, err := read(f.client.Context(), offset, events.send)
-		missing := orrery.CodeOf(err) == orrery.NotFound
+		missing := check.CodeOf(err) == check.NotFound
 		if err != nil && !missing {
 			return err
 		}
 		offset = end.Next
 		execution, err := f.client.PeekExecution(uint64(id.Execution))
-		if orrery.CodeOf(err) == orrery.NotFound {
+		if check.CodeOf(err) == check.NotFound {
 			if !missing { // it has ended, and the job keeps no history
 				return f.to.End(endEvent(end))
 			}

@@ -16,12 +16,13 @@ import (
 	"strconv"
 	"sync/atomic"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -40,11 +41,11 @@ type Member interface {
 // Spool is [spool.Spool]. Its error is NotFound if it lacks the attempt.
 type Spool interface {
 	Follow(
-		ctx context.Context, a orrery.AttemptID, stream spool.Stream, offset int64, each func(spool.Record) error,
+		ctx context.Context, a execution.AttemptID, stream spool.Stream, offset int64, each func(spool.Record) error,
 	) (spool.End, error)
-	Tail(a orrery.AttemptID, stream spool.Stream, n int) ([]byte, error)
-	Text(a orrery.AttemptID, stream spool.Stream) (*spool.Text, error)
-	CreatedNs(a orrery.AttemptID) int64
+	Tail(a execution.AttemptID, stream spool.Stream, n int) ([]byte, error)
+	Text(a execution.AttemptID, stream spool.Stream) (*spool.Text, error)
+	CreatedNs(a execution.AttemptID) int64
 }
 
 // Peers reads the spools of other members. For a remote worker, the error is [ErrRemoved] or [Attempt.Unavailable].
@@ -94,18 +95,18 @@ type Part struct {
 func (r *Reader) Find(c *gateway.Client, job, id, attempt string) (Part, error) {
 	n, _ := strconv.Atoi(attempt) // it is checked later
 	record, slot, err := r.finder.Find(c, job, id, n)
-	if orrery.CodeOf(err) == orrery.NotFound {
+	if check.CodeOf(err) == check.NotFound {
 		return findUnrecorded(c, job, id, err)
 	} else if err != nil {
 		return Part{}, err
 	}
 	if runs.NamesPart(id) && slot >= len(record.GetSlots()) && api.RowAt(record, slot) != nil {
 		x := api.AllItems(record)[slot]
-		return Part{}, orrery.Errorf(orrery.NotFound, "%s did not run in execution %d; its last execution: %s",
+		return Part{}, check.Errorf(check.NotFound, "%s did not run in execution %d; its last execution: %s",
 			api.ShortItem(x.Item), x.Group, cmp.Or(x.Earlier, "none"))
 	}
 	if n := len(record.GetSlots()); n > 1 && api.HasItems(record) && !runs.NamesPart(id) {
-		return Part{}, orrery.Invalidf(
+		return Part{}, check.Invalidf(
 			"execution %d has %d items, each with its own output: expected one of %[1]d.0 to %[1]d.%[3]d",
 			record.GetId(), n, n-1)
 	}
@@ -114,7 +115,7 @@ func (r *Reader) Find(c *gateway.Client, job, id, attempt string) (Part, error) 
 
 // Attempt is an attempt with its record.
 type Attempt struct {
-	ID     orrery.AttemptID
+	ID     execution.AttemptID
 	Record *orrerypb.AttemptRecord // nil: there is no such attempt, or the state no longer has it
 
 	// CreatedNs is the first stamp of its execution; 0: that has no record.
@@ -126,7 +127,7 @@ type Attempt struct {
 
 // Unavailable returns the error for a remote worker that cannot provide the attempt's output now.
 func (a Attempt) Unavailable(cause error) error {
-	return orrery.Errorf(orrery.Unavailable, "the output is on %s, which cannot provide it: %v",
+	return check.Errorf(check.Unavailable, "the output is on %s, which cannot provide it: %v",
 		a.Record.GetMember(), cause)
 }
 
@@ -135,7 +136,7 @@ func (a Attempt) hasEnded() bool { return a.Record.GetEndedNs() > 0 }
 // attempt returns the attempt with a number as the caller wrote it, or the latest for "". The result has no record if
 // the part was skipped or is waiting. With the error NotFound, it has only its id.
 func (p Part) attempt(number string) (Attempt, error) {
-	id := orrery.AttemptID{Execution: orrery.ExecutionID(p.Execution.GetId()), Slot: p.Slot}
+	id := execution.AttemptID{Execution: execution.ID(p.Execution.GetId()), Slot: p.Slot}
 	if p.Slot >= len(p.Execution.GetSlots()) {
 		return Attempt{ID: id}, nil
 	}
@@ -145,7 +146,7 @@ func (p Part) attempt(number string) (Attempt, error) {
 	if number != "" {
 		n, err := strconv.Atoi(number)
 		if err != nil || n < 0 || n > latest {
-			return Attempt{}, orrery.Invalidf("attempt %q: expected a number from 0 to %d", number, latest)
+			return Attempt{}, check.Invalidf("attempt %q: expected a number from 0 to %d", number, latest)
 		}
 		id.N = n
 	}
@@ -154,7 +155,7 @@ func (p Part) attempt(number string) (Attempt, error) {
 	}
 	a := attemptIn(p.Execution, id)
 	if a.Record == nil {
-		return a, orrery.Errorf(orrery.NotFound,
+		return a, check.Errorf(check.NotFound,
 			"attempt %d is no longer kept: only attempts %d to %d are available",
 			id.N, slot.GetAttempts()[0].GetN(), latest)
 	}
@@ -162,7 +163,7 @@ func (p Part) attempt(number string) (Attempt, error) {
 }
 
 // attemptIn looks an attempt up in its execution, which has the records of only the latest ones.
-func attemptIn(execution *orrerypb.ExecutionRecord, id orrery.AttemptID) Attempt {
+func attemptIn(execution *orrerypb.ExecutionRecord, id execution.AttemptID) Attempt {
 	for _, record := range execution.GetSlots()[id.Slot].GetAttempts() {
 		if int(record.GetN()) == id.N {
 			return Attempt{ID: id, Record: record, CreatedNs: restore.FirstCreatedNs(execution)}

@@ -5,9 +5,10 @@ import (
 	"io"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // Query selects from the output of a part. The zero value is all output of its latest attempt.
@@ -86,7 +87,7 @@ func (r *Reader) Read(c *gateway.Client, p Part, q Query, to Response) error {
 		why = err
 	case otherMember:
 		err := to.RelayMember(a.Record.GetMember())
-		if orrery.CodeOf(err) != orrery.Unavailable {
+		if check.CodeOf(err) != check.Unavailable {
 			return err
 		}
 		why = r.explainUnreachable(a, err)
@@ -95,7 +96,7 @@ func (r *Reader) Read(c *gateway.Client, p Part, q Query, to Response) error {
 			return readStored(c, a, q, to, ErrRemoved)
 		}
 		err := ReadSpool(r.member.Spool(), a.ID, q, to)
-		if orrery.CodeOf(err) != orrery.NotFound {
+		if check.CodeOf(err) != check.NotFound {
 			return err
 		}
 		why = ErrRemoved
@@ -112,7 +113,7 @@ func (r *Reader) relayWorker(a Attempt, to Response) (answered bool, err error) 
 
 // ReadSpool sends an output from one spool, and tries no other source. If the spool lacks it, nothing is sent and the
 // error is NotFound. It ignores q.Attempt.
-func ReadSpool(files Spool, id orrery.AttemptID, q Query, to Sender) error {
+func ReadSpool(files Spool, id execution.AttemptID, q Query, to Sender) error {
 	if q.Tail > 0 {
 		end, err := files.Tail(id, q.Stream, q.Tail)
 		if err != nil {
@@ -152,7 +153,7 @@ func readStored(c *gateway.Client, a Attempt, q Query, to Sender, why error) err
 	}
 	if missing != nil {
 		c.Warn("", missing.Error()+"; showing only the end of the output, which the cluster has stored")
-	} else if q.Stream != spool.Any && len(text) > 0 && orrery.CodeOf(why) == orrery.Unavailable {
+	} else if q.Stream != spool.Any && len(text) > 0 && check.CodeOf(why) == check.Unavailable {
 		c.Warn("", why.Error()+"; showing the cluster's copy, which combines stdout and stderr")
 	}
 	return to.SendText(memoryText{bytes.NewReader(text)})

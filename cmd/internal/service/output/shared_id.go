@@ -5,11 +5,11 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -21,7 +21,7 @@ import (
 
 // IsOfOther reports whether a spool has marked the output of an attempt as that of another execution than the one with
 // a first stamp, which may be 0.
-func IsOfOther(files Spool, id orrery.AttemptID, createdNs int64) bool {
+func IsOfOther(files Spool, id execution.AttemptID, createdNs int64) bool {
 	return createdNs != 0 && spool.StampsDiffer(files.CreatedNs(id), createdNs)
 }
 

@@ -5,16 +5,17 @@ import (
 	"errors"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // ErrRemoved says that the output of an ended attempt has been deleted from its spool.
-var ErrRemoved = orrery.Errorf(orrery.NotFound, "the full output is no longer kept")
+var ErrRemoved = check.Errorf(check.NotFound, "the full output is no longer kept")
 
 // source is where to look for an output first.
 type source uint8
@@ -74,7 +75,7 @@ func (r *Reader) explainUnreachable(a Attempt, err error) error {
 }
 
 func formerMemberError(name string) error {
-	return orrery.Errorf(orrery.NotFound, "the output was on %s, which is no longer a member", name)
+	return check.Errorf(check.NotFound, "the output was on %s, which is no longer a member", name)
 }
 
 // unsentOn says that the remote worker of an attempt has given up unsent output, or returns "".
@@ -118,13 +119,13 @@ func (r *Reader) archived(c *gateway.Client, p Part, a Attempt, why error) (*off
 		return nil, why
 	}
 	if unsent := unsentOn(c, a); unsent != "" {
-		why = orrery.Errorf(orrery.NotFound, "%s", unsent)
+		why = check.Errorf(check.NotFound, "%s", unsent)
 	}
 	ctx, period := c.Context(), p.periodOf(a)
 	var copied *offload.Output
 	var err error
 	switch tail, missing := stored(a, why); {
-	case missing != nil || offload.MayLackOutput(orrery.Reason(a.Record.GetResult().GetReason())):
+	case missing != nil || offload.MayLackOutput(execution.Reason(a.Record.GetResult().GetReason())):
 		copied, err = r.archive.Open(ctx, originOf(a.Record), a.ID, period, tail)
 	case len(tail) == 0:
 		return nil, why
@@ -136,20 +137,20 @@ func (r *Reader) archived(c *gateway.Client, p Part, a Attempt, why error) (*off
 	switch {
 	case err == nil && copied.Contradicts(a.Record.GetResult()):
 		copied.Close()
-		return nil, orrery.Errorf(orrery.CodeOf(why),
+		return nil, check.Errorf(check.CodeOf(why),
 			"%v, and the output in the archive belongs to another execution with the same id", why)
 	case err == nil && p.mayBeOfOther(c, a, copied):
 		copied.Close()
-		return nil, orrery.Errorf(orrery.CodeOf(why),
+		return nil, check.Errorf(check.CodeOf(why),
 			"%v, and the output in the archive may belong to another execution with the same id", why)
 	case err == nil:
 		return copied, nil
 	case errors.Is(err, archive.ErrNoArchive):
 		return nil, why
-	case orrery.CodeOf(err) == orrery.NotFound:
-		return nil, orrery.Errorf(orrery.CodeOf(why), "%v, and %v", why, err)
+	case check.CodeOf(err) == check.NotFound:
+		return nil, check.Errorf(check.CodeOf(why), "%v, and %v", why, err)
 	}
-	return nil, orrery.Errorf(orrery.Unavailable, "%v, and the archive cannot be read: %v", why, err)
+	return nil, check.Errorf(check.Unavailable, "%v, and the archive cannot be read: %v", why, err)
 }
 
 const (
@@ -173,7 +174,7 @@ func (r *Reader) wholeCopy(c *gateway.Client, p Part, a Attempt, tail int) *offl
 	ctx, cancel := context.WithTimeout(c.Context(), shortTimeout)
 	defer cancel()
 	if err := r.archive.HasEnd(ctx, originOf(a.Record), a.ID, p.periodOf(a)); err != nil {
-		if orrery.CodeOf(err) != orrery.NotFound && !errors.Is(err, archive.ErrNoArchive) && c.Context().Err() == nil {
+		if check.CodeOf(err) != check.NotFound && !errors.Is(err, archive.ErrNoArchive) && c.Context().Err() == nil {
 			r.archiveFailed.Store(time.Now().UnixNano())
 		}
 		return nil
@@ -195,7 +196,7 @@ func stored(a Attempt, why error) (text []byte, missing error) {
 		return nil, why
 	case result != nil && !result.GetTruncated():
 		return result.GetOutput(), nil
-	case result == nil && a.Record.GetEndedNs() == 0 && orrery.CodeOf(why) == orrery.NotFound:
+	case result == nil && a.Record.GetEndedNs() == 0 && check.CodeOf(why) == check.NotFound:
 		return nil, nil // no output yet
 	}
 	return result.GetOutput(), why

@@ -7,11 +7,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -27,16 +28,16 @@ type situation struct {
 }
 
 func (s situation) open(t *testing.T) (*Reader, *gateway.Client, Part, *caller) {
-	execution := &orrerypb.ExecutionRecord{Id: 7, State: uint32(orrery.StateClosed), Elsewhere: s.elsewhere}
+	x := &orrerypb.ExecutionRecord{Id: 7, State: uint32(execution.StateClosed), Elsewhere: s.elsewhere}
 	record := &orrerypb.AttemptRecord{N: 1, Member: s.member, Admission: s.admission, EndedNs: 1, Result: s.result}
 	if s.runs {
-		execution.State = uint32(orrery.StateRunning)
+		x.State = uint32(execution.StateRunning)
 		record.EndedNs = 0
 	}
 	if s.member != "" {
-		execution.Slots = []*orrerypb.SlotRecord{{Member: s.member, N: 1, Attempts: []*orrerypb.AttemptRecord{record}}}
+		x.Slots = []*orrerypb.SlotRecord{{Member: s.member, N: 1, Attempts: []*orrerypb.AttemptRecord{record}}}
 	}
-	w := &world{execution: execution, spool: spoolWith(t, "")}
+	w := &world{execution: x, spool: spoolWith(t, "")}
 	if s.spooled {
 		w.spool = spoolWith(t, "spool's end")
 	}
@@ -46,7 +47,7 @@ func (s situation) open(t *testing.T) (*Reader, *gateway.Client, Part, *caller) 
 	}
 	to := &caller{}
 	client := gateway.New(w, gateway.Options{}).Client(t.Context(), gateway.Request{Listener: to})
-	return NewReader(w, w, archived), client, Part{Execution: execution}, to
+	return NewReader(w, w, archived), client, Part{Execution: x}, to
 }
 
 // Read, Follow and Fill take an output from the first source that has it, and say why if it is incomplete.
@@ -54,7 +55,7 @@ func TestTheFirstSourceThatHasAnOutputProvidesIt(t *testing.T) {
 	var (
 		long      = &orrerypb.Result{Output: []byte("end"), Truncated: true}
 		short     = &orrerypb.Result{Output: []byte("end")}
-		restarted = &orrerypb.Result{Output: []byte("end"), Reason: string(orrery.ReasonRestarted)}
+		restarted = &orrerypb.Result{Output: []byte("end"), Reason: string(execution.ReasonRestarted)}
 
 		full    = bucketWith(t, "archive's end")
 		empty   = &bucket{}
@@ -67,10 +68,10 @@ func TestTheFirstSourceThatHasAnOutputProvidesIt(t *testing.T) {
 	}
 	for name, tt := range map[string]struct {
 		situation
-		text    string      // what the caller gets; of a damaged copy, its end
-		missing string      // in the warning, the last event or the error; "": the output is complete
-		code    orrery.Code // of Read's error. Follow has the error only while the attempt runs
-		filled  string      // what Fill gives, if that is not text
+		text    string     // what the caller gets; of a damaged copy, its end
+		missing string     // in the warning, the last event or the error; "": the output is complete
+		code    check.Code // of Read's error. Follow has the error only while the attempt runs
+		filled  string     // what Fill gives, if that is not text
 	}{
 		"no attempt, no output": {},
 		"the own spool comes before the archive": {
@@ -147,36 +148,36 @@ func TestTheFirstSourceThatHasAnOutputProvidesIt(t *testing.T) {
 		},
 		"a failed member may return": {
 			situation: situation{member: "far"},
-			missing:   "no answer", code: orrery.Unavailable,
+			missing:   "no answer", code: check.Unavailable,
 		},
 		"a member that has left does not": {
 			situation: situation{member: "gone"},
-			missing:   "no longer a member", code: orrery.NotFound,
+			missing:   "no longer a member", code: check.NotFound,
 		},
 		"nor does one that is forgotten": {
 			situation: situation{member: "forgotten"},
-			missing:   "no longer a member", code: orrery.NotFound,
+			missing:   "no longer a member", code: check.NotFound,
 		},
 		"nor does one whose name a worker has": {
 			situation: situation{member: "edge"},
-			missing:   "no longer a member", code: orrery.NotFound,
+			missing:   "no longer a member", code: check.NotFound,
 		},
 		"an unreadable archive may have it": {
 			situation: situation{member: "gone", archive: broken},
-			missing:   "the archive cannot be read: timeout", code: orrery.Unavailable,
+			missing:   "the archive cannot be read: timeout", code: check.Unavailable,
 		},
 		"a running attempt's member may return": {
 			situation: situation{member: "far", runs: true},
-			missing:   "no answer", code: orrery.Unavailable,
+			missing:   "no answer", code: check.Unavailable,
 		},
 		"a running attempt's worker may be new": {
 			situation: situation{member: "new", admission: 8, runs: true},
-			missing:   "it is not a member", code: orrery.Unavailable,
+			missing:   "it is not a member", code: check.Unavailable,
 		},
 	} {
-		check := func(t *testing.T, got *caller, err error, code orrery.Code) {
+		verify := func(t *testing.T, got *caller, err error, code check.Code) {
 			t.Helper()
-			if (err != nil) != (code != "") || (err != nil && orrery.CodeOf(err) != code) {
+			if (err != nil) != (code != "") || (err != nil && check.CodeOf(err) != code) {
 				t.Errorf("the error is %v, want the code %q", err, code)
 			}
 			if err != nil {
@@ -191,15 +192,15 @@ func TestTheFirstSourceThatHasAnOutputProvidesIt(t *testing.T) {
 		}
 		t.Run(name+"/read", func(t *testing.T) {
 			reader, client, part, to := tt.open(t)
-			check(t, to, reader.Read(client, part, Query{}, to), tt.code)
+			verify(t, to, reader.Read(client, part, Query{}, to), tt.code)
 		})
 		t.Run(name+"/follow", func(t *testing.T) {
 			reader, client, part, to := tt.open(t)
-			var code orrery.Code
+			var code check.Code
 			if tt.runs {
 				code = tt.code
 			}
-			check(t, to, reader.Follow(client, part, Query{}, Position{}, to), code)
+			verify(t, to, reader.Follow(client, part, Query{}, Position{}, to), code)
 		})
 		t.Run(name+"/fill", func(t *testing.T) {
 			reader, client, part, _ := tt.open(t)

@@ -8,11 +8,13 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -25,8 +27,8 @@ const probeTimeout = 10 * time.Second
 
 // Archived returns the attempts of the executions from low to high that have output in the archive, by id. It warns if
 // there may be more. The error is Forbidden unless the caller reads all scopes, and Invalid if there are too many.
-func (r *Reader) Archived(c *gateway.Client, low, high orrery.ExecutionID) ([]offload.Stored, error) {
-	if err := c.ReadRights().Check(orrery.RoleRead, orrery.AllScopes); err != nil {
+func (r *Reader) Archived(c *gateway.Client, low, high execution.ID) ([]offload.Stored, error) {
+	if err := c.ReadRights().Check(access.RoleRead, access.AllScopes); err != nil {
 		return nil, err
 	}
 	if r.archive == nil {
@@ -42,15 +44,15 @@ func (r *Reader) Archived(c *gateway.Client, low, high orrery.ExecutionID) ([]of
 // findUnrecorded returns a part that the archive may know although no record does, or else the error notFound. Without
 // a record the scope is unknown, so only those who read all scopes get it.
 func findUnrecorded(c *gateway.Client, job, id string, notFound error) (Part, error) {
-	execution, slot, err := api.ParseExecutionID(id)
+	executionID, slot, err := api.ParseExecutionID(id)
 	if err != nil {
 		return Part{}, notFound
 	}
-	record, err := c.Execution(execution)
+	record, err := c.Execution(executionID)
 	switch {
 	case err == nil && endedByRestore(record) && record.GetJobName() == job:
-	case orrery.CodeOf(err) == orrery.NotFound && c.Sees(orrery.AllScopes):
-		record = &orrerypb.ExecutionRecord{Id: uint64(execution), State: uint32(orrery.StateClosed)}
+	case check.CodeOf(err) == check.NotFound && c.Sees(access.AllScopes):
+		record = &orrerypb.ExecutionRecord{Id: uint64(executionID), State: uint32(execution.StateClosed)}
 	default:
 		return Part{}, notFound
 	}
@@ -58,7 +60,7 @@ func findUnrecorded(c *gateway.Client, job, id string, notFound error) (Part, er
 }
 
 func endedByRestore(x *orrerypb.ExecutionRecord) bool {
-	return orrery.Reason(x.GetReason()) == orrery.ReasonRestored
+	return execution.Reason(x.GetReason()) == execution.ReasonRestored
 }
 
 // attempt is [Part.attempt], but also finds an attempt that the record lacks.
@@ -67,7 +69,7 @@ func (r *Reader) attempt(c *gateway.Client, p Part, number string) (Attempt, err
 	switch {
 	case p.lostID:
 		return a, err
-	case orrery.CodeOf(err) == orrery.NotFound:
+	case check.CodeOf(err) == check.NotFound:
 		return r.findEarlier(c, p, a.ID, err)
 	case p.unrecorded != nil:
 		err = p.unrecorded
@@ -94,7 +96,7 @@ func (r *Reader) attempt(c *gateway.Client, p Part, number string) (Attempt, err
 }
 
 // findEarlier finds an attempt that its record has dropped, or else returns the error notKept.
-func (r *Reader) findEarlier(c *gateway.Client, p Part, id orrery.AttemptID, notKept error) (Attempt, error) {
+func (r *Reader) findEarlier(c *gateway.Client, p Part, id execution.AttemptID, notKept error) (Attempt, error) {
 	ctx, cancel := context.WithTimeout(c.Context(), probeTimeout)
 	defer cancel()
 	for _, on := range r.candidates(c, p) {
@@ -159,13 +161,13 @@ func (r *Reader) findArchived(c *gateway.Client, p Part, n int) (a Attempt, _ er
 	if r.archive == nil {
 		return a, nil
 	}
-	wanted := orrery.AttemptID{Execution: orrery.ExecutionID(p.Execution.GetId()), Slot: p.Slot, N: n}
+	wanted := execution.AttemptID{Execution: execution.ID(p.Execution.GetId()), Slot: p.Slot, N: n}
 	stored, err := r.archive.Locate(c.Context(), wanted)
 	switch {
-	case errors.Is(err, archive.ErrNoArchive), orrery.CodeOf(err) == orrery.NotFound:
+	case errors.Is(err, archive.ErrNoArchive), check.CodeOf(err) == check.NotFound:
 		return a, nil
 	case err != nil:
-		return a, orrery.Errorf(orrery.Unavailable,
+		return a, check.Errorf(check.Unavailable,
 			"no record says where execution %d ran, and the archive cannot be searched: %v", wanted.Execution, err)
 	}
 	a = p.attemptOn(stored.Origin, stored.ID)
@@ -177,7 +179,7 @@ func (r *Reader) findArchived(c *gateway.Client, p Part, n int) (a Attempt, _ er
 }
 
 // attemptOn returns an ended attempt with a record that says only where it ran.
-func (p Part) attemptOn(on offload.Origin, id orrery.AttemptID) Attempt {
+func (p Part) attemptOn(on offload.Origin, id execution.AttemptID) Attempt {
 	return Attempt{ID: id, CreatedNs: restore.FirstCreatedNs(p.Execution), Record: &orrerypb.AttemptRecord{
 		N: uint32(id.N), Member: on.Member, Admission: on.Admission, EndedNs: max(1, p.Execution.GetCreatedNs()),
 	}}

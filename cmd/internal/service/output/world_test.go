@@ -13,18 +13,19 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // theAttempt is the only attempt of a world.
-var theAttempt = orrery.AttemptID{Execution: 7, N: 1}
+var theAttempt = execution.AttemptID{Execution: 7, N: 1}
 
 // theStamp marks all output of a world.
 const theStamp = 1000
@@ -62,7 +63,7 @@ func (w *world) Members() []api.Member {
 
 func outputOnMember(name string) ([]byte, error) {
 	if name != "near" {
-		return nil, orrery.Errorf(orrery.Unavailable, "no answer")
+		return nil, check.Errorf(check.Unavailable, "no answer")
 	}
 	return []byte("member's end"), nil
 }
@@ -180,7 +181,7 @@ func bucketWith(t *testing.T, text string) *bucket {
 		if err != nil {
 			t.Fatal(err)
 		}
-		sender.Ended(theAttempt, orrery.Result{Truncated: true})
+		sender.Ended(theAttempt, execution.Result{Truncated: true})
 		ctx, stop := context.WithCancel(t.Context())
 		var running sync.WaitGroup
 		running.Go(func() { sender.Run(ctx) })

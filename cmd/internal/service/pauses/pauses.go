@@ -7,16 +7,18 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // End ends the current window of a pause, and returns the pause. Unless missed is zero, it replaces that of the pause.
-func End(c *gateway.Client, name string, missed orrery.Missed) (api.NamedView, error) {
+func End(c *gateway.Client, name string, missed pause.Missed) (api.NamedView, error) {
 	k, err := c.LatestCatalog()
 	if err != nil {
 		return api.NamedView{}, err
@@ -26,18 +28,18 @@ func End(c *gateway.Client, name string, missed orrery.Missed) (api.NamedView, e
 		switch w, left := p.Window(now); {
 		case left && (w.Contains(now) || p.Schedule == ""): // ending a single window before it begins cancels it
 		case left:
-			conflict = orrery.Errorf(
-				orrery.Conflict,
+			conflict = check.Errorf(
+				check.Conflict,
 				"pause %q is not in force: its next window begins at %s; edit or delete it to prevent that",
 				name,
 				w.From.UTC().Format(time.RFC3339),
 			)
 		default:
-			conflict = orrery.Errorf(orrery.Conflict, "pause %q has already ended", name)
+			conflict = check.Errorf(check.Conflict, "pause %q has already ended", name)
 		}
 	}
 	return write(c.Unless(conflict), &orrerypb.WriteNamed{
-		Named:  wire.FromPause(orrery.Pause{Name: name, Missed: missed}),
+		Named:  wire.FromPause(pause.Pause{Name: name, Missed: missed}),
 		Resume: true,
 	})
 }
@@ -56,7 +58,7 @@ func write(c *gateway.Client, w *orrerypb.WriteNamed) (api.NamedView, error) {
 
 // ResumeSchedule ends the pause of the whole schedule. Unless missed is zero, it decides which of the held due times
 // run: their time is first recorded as a pause that has ended.
-func ResumeSchedule(c *gateway.Client, missed orrery.Missed) error {
+func ResumeSchedule(c *gateway.Client, missed pause.Missed) error {
 	if missed != 0 {
 		settings, err := c.LatestSettings()
 		if err != nil {
@@ -64,7 +66,7 @@ func ResumeSchedule(c *gateway.Client, missed orrery.Missed) error {
 		}
 		first, _, err := c.FirstJobs(1, &orrerypb.ListJobsRequest{Sort: "next", Brief: true})
 		for _, v := range first {
-			p := orrery.Pause{
+			p := pause.Pause{
 				Name:   "schedule-paused",
 				From:   wire.Time(v.GetState().GetNextNs()),
 				Until:  time.Now().UTC(),
@@ -84,10 +86,10 @@ func ResumeSchedule(c *gateway.Client, missed orrery.Missed) error {
 // SkipUntil skips the due times of a job until a time in the format of [api.ParseWhen], and returns the pause
 // that does so.
 func SkipUntil(c *gateway.Client, job, when string) (api.NamedView, error) {
-	return skipDueTimes(c, "disable", job, func(s *orrery.Schedule, _ time.Time) (from, until time.Time, err error) {
+	return skipDueTimes(c, "disable", job, func(s *schedule.Schedule, _ time.Time) (from, until time.Time, err error) {
 		from = time.Now().UTC().Truncate(time.Second)
 		if until = api.ParseWhen(when, from, s.Zone()); !until.After(from) {
-			err = orrery.Invalidf("until %q: expected a future time such as %s, or a duration such as 2h",
+			err = check.Invalidf("until %q: expected a future time such as %s, or a duration such as 2h",
 				when, from.In(s.Zone()).AddDate(0, 0, 1).Format("2006-01-02T15:04"))
 		}
 		return from, until, err
@@ -100,11 +102,11 @@ func EndSkipUntil(c *gateway.Client, job string) error {
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(k.Pauses, func(p *orrery.PausePlan) bool { return slices.Equal(p.Jobs, []string{job}) }) {
+	if !slices.ContainsFunc(k.Pauses, func(p *pause.Plan) bool { return slices.Equal(p.Jobs, []string{job}) }) {
 		return nil
 	}
 	view, err := c.LatestJob(job)
-	if orrery.CodeOf(err) == orrery.NotFound {
+	if check.CodeOf(err) == check.NotFound {
 		return nil
 	} else if err != nil {
 		return err
@@ -117,16 +119,16 @@ func EndSkipUntil(c *gateway.Client, job string) error {
 		return nil
 	}
 	return c.Part("/pause").WriteNamed(&orrerypb.WriteNamed{
-		Named:  wire.FromPause(orrery.Pause{Name: p.Name}),
+		Named:  wire.FromPause(pause.Pause{Name: p.Name}),
 		Resume: true,
 	})
 }
 
 // SkipNext skips the next due time of a job that an earlier call has not skipped, and returns the pause that does so.
 func SkipNext(c *gateway.Client, job string) (api.NamedView, error) {
-	return skipDueTimes(c, "skip", job, func(s *orrery.Schedule, skipped time.Time) (from, until time.Time, err error) {
+	return skipDueTimes(c, "skip", job, func(s *schedule.Schedule, skipped time.Time) (from, until time.Time, err error) {
 		if from = s.Next(cmp.Or(skipped, time.Now()).Add(-1)); from.IsZero() {
-			err = orrery.Errorf(orrery.Conflict, "job %q has no further due time to skip", job)
+			err = check.Errorf(check.Conflict, "job %q has no further due time to skip", job)
 		}
 		return from, from.Add(pause.SkipLength), err
 	})
@@ -135,16 +137,16 @@ func SkipNext(c *gateway.Client, job string) (api.NamedView, error) {
 // SkipDueTime adds the next due time of a job to those that [SkipNext] has skipped. It does nothing if the job is gone,
 // or is not due at that time.
 func SkipDueTime(c *gateway.Client, job string, due time.Time) error {
-	_, err := skipDueTimes(c, "skip", job, func(s *orrery.Schedule, skipped time.Time) (from, until time.Time, err error) {
+	_, err := skipDueTimes(c, "skip", job, func(s *schedule.Schedule, skipped time.Time) (from, until time.Time, err error) {
 		if !s.Prev(due).Equal(due) {
-			err = orrery.Errorf(orrery.NotFound, "job %q is not due at that time", job)
+			err = check.Errorf(check.NotFound, "job %q is not due at that time", job)
 		}
 		if skipped.After(due) {
 			return due, skipped, err
 		}
 		return due, due.Add(pause.SkipLength), err
 	})
-	if orrery.CodeOf(err) == orrery.NotFound {
+	if check.CodeOf(err) == check.NotFound {
 		return nil
 	}
 	return err
@@ -165,7 +167,7 @@ func SkipName(c *gateway.Client, k gateway.Catalog, job, scope string) string {
 func skipDueTimes(
 	c *gateway.Client,
 	verb, name string,
-	window func(s *orrery.Schedule, skipped time.Time) (from, until time.Time, err error),
+	window func(s *schedule.Schedule, skipped time.Time) (from, until time.Time, err error),
 ) (none api.NamedView, err error) {
 	k, err := c.LatestCatalog()
 	if err != nil {
@@ -181,25 +183,25 @@ func skipDueTimes(
 	}
 	if s := view.GetState(); s.GetNextNs() == 0 && s.GetBookings() == 0 &&
 		len(job.Triggers) == 0 && (verb == "skip" || len(job.Needs) == 0) {
-		return none, orrery.Errorf(
-			orrery.Conflict,
+		return none, check.Errorf(
+			check.Conflict,
 			"job %q has no due time to skip: it is disabled, or runs only manually or after other jobs",
 			job.Name,
 		)
 	}
-	p := orrery.Pause{
+	p := pause.Pause{
 		Timezone: schedule.Zone().String(),
 		Jobs:     []string{job.Name},
 		Scope:    job.Scope(),
-		Missed:   orrery.MissedSkip,
+		Missed:   pause.MissedSkip,
 	}
-	earlier := orrery.PauseWindow{}
+	earlier := pause.Window{}
 	if stored := earlierPause(c, k, verb, job.Name, job.Scope()); stored != nil {
 		if w, ok := stored.Window(time.Now()); ok {
 			earlier = w
 		}
 		if verb == "skip" && schedule.Prev(earlier.Until.Add(-1)).Before(earlier.From) {
-			earlier = orrery.PauseWindow{} // an edit has removed the due times that the stored pause skipped
+			earlier = pause.Window{} // an edit has removed the due times that the stored pause skipped
 		}
 		p.Name = stored.Name
 	} else {
@@ -220,9 +222,9 @@ func skipDueTimes(
 
 // earlierPause returns the pause that an earlier call with a verb has written for a job, or nil. One that was left in
 // the job's former scope does not count, nor does one that the caller may not change.
-func earlierPause(c *gateway.Client, k gateway.Catalog, verb, job, scope string) *orrery.PausePlan {
+func earlierPause(c *gateway.Client, k gateway.Catalog, verb, job, scope string) *pause.Plan {
 	for _, p := range k.ShownPauses() {
-		own := !k.Scoped || (p.CoversJob(job, scope) && c.Caller().Rights.May(orrery.RoleWrite, p.Scope))
+		own := !k.Scoped || (p.CoversJob(job, scope) && c.Caller().Rights.May(access.RoleWrite, p.Scope))
 		if own && slices.Equal(p.Jobs, []string{job}) && p.Schedule == "" &&
 			pause.IsNamed(p.Name, pause.NameFor(verb, job)) {
 			return p
@@ -235,7 +237,7 @@ func earlierPause(c *gateway.Client, k gateway.Catalog, verb, job, scope string)
 // otherwise block it.
 func freeName(c *gateway.Client, k gateway.Catalog, usual, scope string) (string, error) {
 	if p := k.Pause(usual); p != nil && (p.Scope == scope || !k.Scoped) {
-		return "", orrery.Errorf(orrery.Conflict, "pause %q exists and has another purpose: rename or delete it first",
+		return "", check.Errorf(check.Conflict, "pause %q exists and has another purpose: rename or delete it first",
 			usual)
 	}
 	all, err := c.AsMember().LatestCatalog()

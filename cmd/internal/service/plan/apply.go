@@ -9,9 +9,9 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -64,7 +64,7 @@ func (l *List) apply() (iter.Seq[api.Change], error) {
 	first, err := jobs.write(c, settings, memo, l.writeOneByOne)
 	switch refused, is := errors.AsType[gateway.NothingChanged](err); {
 	case is && written > 0:
-		return nil, orrery.Errorf(refused.Reason.Code, "the other definitions were written, but no job: %v",
+		return nil, check.Errorf(refused.Reason.Code, "the other definitions were written, but no job: %v",
 			refused.Reason)
 	case err != nil:
 		return nil, err
@@ -83,8 +83,8 @@ func (l *List) writeNamed() (written int, err error) {
 		}
 		err := l.client.WriteNamed(&orrerypb.WriteNamed{Named: n.Named, CheckVersion: cmp.Or(n.Version, wire.NoJob)})
 		if err != nil {
-			return written, orrery.Errorf(
-				orrery.CodeOf(err), "%s %s %q: %v; only the %d definitions before it were written",
+			return written, check.Errorf(
+				check.CodeOf(err), "%s %s %q: %v; only the %d definitions before it were written",
 				n.Action, n.Kind, n.Name, err, written,
 			)
 		}
@@ -139,7 +139,7 @@ func (l *List) writeOneByOne() error {
 			default:
 				failed++
 				if failed <= maxListedErrors {
-					first = append(first, orrery.Errorf(orrery.CodeOf(o.err), "%s %q: %v", o.action, o.name, o.err))
+					first = append(first, check.Errorf(check.CodeOf(o.err), "%s %q: %v", o.action, o.name, o.err))
 				}
 			}
 		}
@@ -150,7 +150,7 @@ func (l *List) writeOneByOne() error {
 	if failed > maxListedErrors {
 		first = append(first, fmt.Errorf("and %d more", failed-maxListedErrors))
 	}
-	return orrery.Errorf(orrery.CodeOf(first[0]), "%d of %d changes were made; these failed:\n%s",
+	return check.Errorf(check.CodeOf(first[0]), "%d of %d changes were made; these failed:\n%s",
 		made, made+failed, joinErrors(first))
 }
 

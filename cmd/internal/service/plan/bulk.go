@@ -3,9 +3,9 @@ package plan
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -32,9 +32,9 @@ type Cures interface {
 func Bulk(c *gateway.Client, request api.Bulk, cures Cures, parse Filter) (done api.BulkDone, err error) {
 	switch action := request.Action; {
 	case !slices.Contains([]string{actionRun, actionRetry, actionEnable, actionDisable, api.ActionDelete}, action):
-		return done, orrery.Invalidf("action %q: expected run, retry, enable, disable or delete", action)
+		return done, check.Invalidf("action %q: expected run, retry, enable, disable or delete", action)
 	case action != actionRun && action != actionRetry && !c.Caller().MayWrite():
-		return done, orrery.Errorf(orrery.Forbidden, "action %s needs the role write; %s",
+		return done, check.Errorf(check.Forbidden, "action %s needs the role write; %s",
 			action, c.Caller().Describe())
 	}
 	names, err := selectJobs(c, request, parse)
@@ -67,7 +67,7 @@ func Bulk(c *gateway.Client, request api.Bulk, cures Cures, parse Filter) (done 
 
 func (o outcome) result() api.BulkResult {
 	if o.err != nil {
-		return api.BulkResult{Job: o.name, Error: o.err.Error(), Code: orrery.CodeOf(o.err)}
+		return api.BulkResult{Job: o.name, Error: o.err.Error(), Code: check.CodeOf(o.err)}
 	}
 	toggles := o.action == actionEnable || o.action == actionDisable || o.action == api.ActionNone
 	return api.BulkResult{
@@ -82,22 +82,22 @@ func (o outcome) result() api.BulkResult {
 func selectJobs(c *gateway.Client, request api.Bulk, parse Filter) ([]string, error) {
 	switch {
 	case request.Filter != nil && request.Jobs != nil:
-		return nil, orrery.Invalidf("jobs and filter: expected only one of them")
+		return nil, check.Invalidf("jobs and filter: expected only one of them")
 	case request.Filter != nil && request.Expected == nil:
-		return nil, orrery.Invalidf("expected: missing: a filter needs the number of jobs that it should match")
+		return nil, check.Invalidf("expected: missing: a filter needs the number of jobs that it should match")
 	case request.Filter != nil:
 		return c.Select(*request.Filter, func() ([]string, error) {
 			return matchFilter(c, parse, *request.Filter, *request.Expected)
 		})
 	case len(request.Jobs) == 0:
-		return nil, orrery.Invalidf("jobs: missing: expected the names of jobs, or filter and expected")
+		return nil, check.Invalidf("jobs: missing: expected the names of jobs, or filter and expected")
 	case len(request.Jobs) > maxBulk:
 		return nil, tooManySelected(len(request.Jobs))
 	}
 	seen := make(map[string]bool, len(request.Jobs))
 	for _, name := range request.Jobs {
 		if name == "" || seen[name] {
-			return nil, orrery.Invalidf("jobs: %q: expected each job once, by its name", name)
+			return nil, check.Invalidf("jobs: %q: expected each job once, by its name", name)
 		}
 		seen[name] = true
 	}
@@ -105,7 +105,7 @@ func selectJobs(c *gateway.Client, request api.Bulk, parse Filter) ([]string, er
 }
 
 func tooManySelected(n int) error {
-	return orrery.Invalidf("%d jobs: expected at most %d in one call", n, maxBulk)
+	return check.Invalidf("%d jobs: expected at most %d in one call", n, maxBulk)
 }
 
 // matchFilter returns the jobs that match a filter on the leader. It fails if their number differs from expected.
@@ -120,7 +120,7 @@ func matchFilter(c *gateway.Client, parse Filter, filter string, expected int) (
 	case err != nil:
 		return nil, err
 	case total != expected:
-		return nil, orrery.Errorf(orrery.Conflict, "the filter now matches %d jobs instead of %d: nothing was done",
+		return nil, check.Errorf(check.Conflict, "the filter now matches %d jobs instead of %d: nothing was done",
 			total, expected)
 	case total > maxBulk:
 		return nil, tooManySelected(total)

@@ -5,12 +5,13 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/agenda"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 )
 
@@ -63,7 +64,7 @@ func (l *List) decodeAll(some []*listedJob) (all []change) {
 	return all
 }
 
-func (l *List) compare(read *definition.Definition, job orrery.Job) change {
+func (l *List) compare(read *definition.Definition, job job.Job) change {
 	current := l.existing[job.Name].view()
 	_ = assignScope(&job, current, l.scope, l.client.Caller().Rights) // checked by checkOwners
 	wanted := compare(
@@ -80,34 +81,34 @@ func (l *List) compare(read *definition.Definition, job orrery.Job) change {
 func (l *List) describe(j *listedJob) api.Change {
 	if j.deletes {
 		shown := api.Change{Name: j.name, Action: api.ActionDelete, Version: l.existing[j.name].version}
-		l.existing[j.name].addWaiting(&shown, orrery.Job{})
+		l.existing[j.name].addWaiting(&shown, job.Job{})
 		l.existing[j.name].addUndone(&shown, "")
 		return shown
 	}
 	read, cfg := l.read(j), l.catalog.Config
-	job, warnings, err := l.validate(&read.Job)
+	def, warnings, err := l.validate(&read.Job)
 	if err != nil { // the cluster has changed since addJob accepted the job
-		job, _ = read.Job.ToDomain(cfg)
+		def, _ = read.Job.ToDomain(cfg)
 	}
-	ch := l.compare(read, job)
+	ch := l.compare(read, def)
 	shown := api.Change{Name: ch.name, Action: ch.action, Fields: ch.fields, Changes: ch.values, Version: ch.version}
 	shown.KeyChanges = ch.keys
 	var leftBehind []string
 	if ch.action == api.ActionUpdate {
-		view := l.existing[job.Name].view()
+		view := l.existing[def.Name].view()
 		stored := gateway.DefinitionOf(view)
 		leftBehind = slices.Concat(triggerWarnings(stored, ch.job), l.chainWarnings(stored, ch.job),
-			skipWarnings(l.catalog, l.existing[job.Name].view, ch.job, l.now),
-			lostDateWarnings(l.catalog, l.existing[job.Name].view, ch.job, l.now))
+			skipWarnings(l.catalog, l.existing[def.Name].view, ch.job, l.now),
+			lostDateWarnings(l.catalog, l.existing[def.Name].view, ch.job, l.now))
 		if read.Job.MayNeedCaution() {
-			shown.Cautions = append(read.Job.Cautions(stored, job, cfg), movedDates(view, job, cfg, l.now)...)
+			shown.Cautions = append(read.Job.Cautions(stored, def, cfg), movedDates(view, def, cfg, l.now)...)
 		}
-		shown.Cautions = slices.Concat(shown.Cautions, historyCautions(view, job), l.repeats.cautions[job.Name])
-		ch.job.Former = jobs.Replacing(ch.job, stored, cfg, l.now) // as the leader will
+		shown.Cautions = slices.Concat(shown.Cautions, historyCautions(view, def), l.repeats.cautions[def.Name])
+		ch.job.Former = job.Replacing(ch.job, stored, cfg, l.now) // as the leader will
 	}
-	shown.Warnings = slices.Concat(shown.Cautions, leftBehind, l.renamedWarning(job.Name),
-		textWarnings(read), warnings, ch.warnings, useWarnings(l.catalog, job),
-		api.ChainWarnings(job, cfg, l.now, l.jobAfter), agenda.PauseWarnings(l.catalog, ch.job),
+	shown.Warnings = slices.Concat(shown.Cautions, leftBehind, l.renamedWarning(def.Name),
+		textWarnings(read), warnings, ch.warnings, useWarnings(l.catalog, def),
+		api.ChainWarnings(def, cfg, l.now, l.jobAfter), agenda.PauseWarnings(l.catalog, ch.job),
 		l.withheld.Warnings(l.client, ch.job),
 		fitWarnings(l.members, l.catalog, ch.job),
 		scopeWarnings(l.members, l.catalog, ch.job), workerWarnings(l.members, l.catalog, ch.job))
@@ -119,8 +120,8 @@ func (l *List) describe(j *listedJob) api.Change {
 			shown.WarningParts = append(shown.WarningParts, parts)
 		}
 	}
-	l.existing[job.Name].addWaiting(&shown, job)
-	l.existing[job.Name].addUndone(&shown, ch.job.Scope())
+	l.existing[def.Name].addWaiting(&shown, def)
+	l.existing[def.Name].addUndone(&shown, ch.job.Scope())
 	shown.ScheduleText, shown.Next = l.schedule(ch.job)
 	if l.next > 0 {
 		inherited := l.catalog.Scope(ch.job.Scope()).Notifies(cfg.Notify)
@@ -130,7 +131,7 @@ func (l *List) describe(j *listedJob) api.Change {
 }
 
 // jobAfter returns a job as it is after the list is applied.
-func (l *List) jobAfter(name string) (orrery.Job, bool) {
+func (l *List) jobAfter(name string) (job.Job, bool) {
 	if j := l.wanted.byName[name]; j != nil {
 		return l.decode(j).job, true
 	}
@@ -138,13 +139,13 @@ func (l *List) jobAfter(name string) (orrery.Job, bool) {
 }
 
 // schedule returns the description of a job's schedule, and its next due times.
-func (l *List) schedule(job orrery.Job) (text string, next []api.Occurrence) {
+func (l *List) schedule(job job.Job) (text string, next []api.Occurrence) {
 	created, cfg := l.now, l.catalog.Config
 	if current := l.existing[job.Name]; current != nil {
 		created = wire.Time(current.createdNs)
 	}
 	if l.next > 0 && !job.Disabled {
-		if schedule, err := orrery.ParseSchedule(job.ScheduleSpec(cfg, created)); err == nil {
+		if schedule, err := schedule.Parse(job.ScheduleSpec(cfg, created)); err == nil {
 			next = agenda.OccurrencesOf(job, schedule, l.catalog.Pauses, l.now, l.next)
 		}
 	}
@@ -153,8 +154,8 @@ func (l *List) schedule(job orrery.Job) (text string, next []api.Occurrence) {
 
 // Edit is what a list does to one job.
 type Edit struct {
-	Action string     // one of the Action constants of package api
-	Job    orrery.Job // afterwards or, for a deletion, before
+	Action string  // one of the Action constants of package api
+	Job    job.Job // afterwards or, for a deletion, before
 }
 
 // maxDeclared limits the total size in bytes of jobs that are decoded together. With aliases, a short YAML text can
@@ -172,7 +173,7 @@ func (l *List) Edits() (jobs []Edit, named []api.Named, err error) {
 			size += proto.Size(wire.FromJob(ch.job))
 		}
 		if size > maxDeclared {
-			return nil, nil, orrery.Invalidf("the jobs have more than %d bytes: send fewer, or use orrery rehearse",
+			return nil, nil, check.Invalidf("the jobs have more than %d bytes: send fewer, or use orrery rehearse",
 				maxDeclared)
 		}
 	}

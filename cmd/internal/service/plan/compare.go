@@ -6,10 +6,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -17,9 +17,9 @@ import (
 // change is what happens to one job.
 type change struct {
 	name    string
-	action  string     // one of the Action constants of package api, or an action of bulk.go
-	job     orrery.Job // after the change or, for a deletion, before it
-	version uint64     // of the existing job, which the change requires; 0: any
+	action  string  // one of the Action constants of package api, or an action of bulk.go
+	job     job.Job // after the change or, for a deletion, before it
+	version uint64  // of the existing job, which the change requires; 0: any
 
 	tally     *orrerypb.Tally   // counters imported with a new job; nil: none
 	execution uint64            // that a retry repairs; 0: there is none
@@ -37,8 +37,8 @@ func (ch change) writes() bool { return ch.action == api.ActionCreate || ch.acti
 
 // compare determines the change of a job. Explicit and omitted defaults are equal. Without secrets,
 // possible secrets are not compared, since that would let the caller guess them.
-func compare(v *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, secrets bool) change {
-	ch := change{name: job.Name, action: api.ActionCreate, job: job}
+func compare(v *orrerypb.JobView, j job.Job, cfg job.ClusterConfig, secrets bool) change {
+	ch := change{name: j.Name, action: api.ActionCreate, job: j}
 	if v == nil {
 		return ch
 	}
@@ -50,9 +50,9 @@ func compare(v *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, secr
 	desired := ch.job
 	desired.Former = current.Former // the leader maintains former_rules, so a difference is not an edit
 	if !secrets {
-		hide, redacted := orrery.Job.Redacted, desired.CheckShown() != nil
+		hide, redacted := job.Job.Redacted, desired.CheckShown() != nil
 		if redacted { // it was read without secrets
-			hide = orrery.Job.ForReaders
+			hide = job.Job.ForReaders
 		}
 		shown := hide(desired)
 		if redacted || !reflect.DeepEqual(shown, desired) {
@@ -71,9 +71,9 @@ func compare(v *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, secr
 		ch.job.Former = current.Former
 		return ch
 	}
-	show := orrery.Job.ForReaders
+	show := job.Job.ForReaders
 	if secrets {
-		show = orrery.Job.Redacted // plans end up in CI logs
+		show = job.Job.Redacted // plans end up in CI logs
 	}
 	before, after := api.FromDomain(show(current).WithDefaults(cfg)), api.FromDomain(show(desired).WithDefaults(cfg))
 	if before.History == after.History || before.History.IsNone() || after.History.IsNone() {
@@ -83,7 +83,7 @@ func compare(v *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, secr
 	for _, name := range ch.fields {
 		value := api.FieldChange{Field: name, Before: detached(before.Field(name)), After: detached(after.Field(name))}
 		if name == "rules" && after.Rules == 0 {
-			value.After = int(schedule.OrCurrent(job.Rules))
+			value.After = int(schedule.OrCurrent(j.Rules))
 		}
 		ch.values = append(ch.values, value)
 	}
@@ -92,7 +92,7 @@ func compare(v *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, secr
 }
 
 // keyChanges returns the keys in which two jobs differ, with the values that show leaves of them.
-func keyChanges(current, desired orrery.Job, show func(orrery.Job) orrery.Job) (all []api.FieldChange) {
+func keyChanges(current, desired job.Job, show func(job.Job) job.Job) (all []api.FieldChange) {
 	before := api.FromDomain(show(current)).AsWritten().Values()
 	after := api.FromDomain(show(desired)).AsWritten().Values()
 	for _, key := range api.DifferingKeys(api.FromDomain(current), api.FromDomain(desired)) {

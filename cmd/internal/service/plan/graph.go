@@ -7,11 +7,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // maxCycleText limits the description of a cycle, in bytes.
@@ -20,7 +21,7 @@ const maxCycleText = 1 << 10
 // arrange orders the changes: dependencies before their dependents, and deletions last, in the opposite order. It
 // rejects lists with impossible dependencies.
 func arrange(c *gateway.Client, current map[string]*existingJob, wanted map[string]*listedJob) ([]*listedJob, error) {
-	g := graph{existing: current, wanted: wanted, needs: map[string][]string{}, seesAll: c.Sees(orrery.AllScopes)}
+	g := graph{existing: current, wanted: wanted, needs: map[string][]string{}, seesAll: c.Sees(access.AllScopes)}
 	for name, e := range current {
 		if w := wanted[name]; e.needs != nil && (w == nil || w.deletes) {
 			g.needs[name] = e.needs
@@ -31,7 +32,7 @@ func arrange(c *gateway.Client, current map[string]*existingJob, wanted map[stri
 			g.needs[name] = w.needs
 		}
 	}
-	depths := orrery.Depths(g.needs)
+	depths := job.Depths(g.needs)
 	for job, needs := range g.needs { // in a cycle, some job is no deeper than one that it needs
 		g.cyclic = g.cyclic || slices.ContainsFunc(needs, func(need string) bool { return depths[need] >= depths[job] })
 	}
@@ -89,7 +90,7 @@ func (g *graph) hidden(job, need string) bool {
 // mayHaveCommonRoot reports whether jobs have a common upstream job, or may have one that the caller does not see.
 func (g *graph) mayHaveCommonRoot(jobs []string) bool {
 	unseen := !g.seesAll && slices.ContainsFunc(jobs, g.lacks)
-	return orrery.HaveCommonRoot(jobs, func(job string) []string {
+	return job.HaveCommonRoot(jobs, func(job string) []string {
 		unseen = unseen || (!g.seesAll && g.lacks(job))
 		return g.parentsOf(job)
 	}) || unseen
@@ -116,7 +117,7 @@ func (g *graph) check(name string) {
 		}
 	}
 	if inList && g.cyclic {
-		if cycle := orrery.FindCycle(name, g.needsOf); cycle != nil {
+		if cycle := job.FindCycle(name, g.needsOf); cycle != nil {
 			g.addError(name, "needs", "needs itself: %s", text.Shorten(strings.Join(cycle, " needs "), maxCycleText))
 		}
 	}

@@ -4,10 +4,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition/holidays"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 const (
@@ -24,11 +25,11 @@ func (p *Planner) ImportCalendar(
 		return none, gateway.ErrClientGone
 	}
 	defer p.parsers.Release(1)
-	o.Today = orrery.DateOf(time.Now(), time.UTC)
+	o.Today = schedule.DateOf(time.Now(), time.UTC)
 	o.NoFlags = true
 	calendar, notes, err := holidays.Read([]holidays.File{file}, o)
 	if err != nil {
-		return none, orrery.Invalidf("%s",
+		return none, check.Invalidf("%s",
 			strings.Join(append([]string{err.Error()}, notes[:min(len(notes), maxErrorNotes)]...), "\n"))
 	}
 	imported := api.ImportedCalendar{

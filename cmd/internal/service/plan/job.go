@@ -9,13 +9,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/agenda"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -23,7 +22,7 @@ import (
 
 // Job is a job that a caller has sent.
 type Job struct {
-	orrery.Job
+	job.Job
 	tally  *orrerypb.Tally
 	source definition.Source
 	stored *storedJob
@@ -138,7 +137,7 @@ func (j Job) Put(
 			c.Warn(j.Name, "approval: is removed, so executions now start without one; to restore it, write the job with that key")
 		}
 	}
-	if orrery.CodeOf(err) == orrery.Invalid {
+	if check.CodeOf(err) == check.Invalid {
 		err = invalidJob(j.Name, err, check.FieldOfAnswer(err.Error()), []api.Mistake{j.source.Mistake(j.Name, err)})
 	}
 	return done, err
@@ -150,7 +149,7 @@ func (j Job) RunUpdated(c *gateway.Client, put gateway.Written) (gateway.Written
 		return put, nil
 	}
 	ran, err := c.Part("/update/run").Run(&orrerypb.RunRequest{Name: j.Name})
-	if j.Disabled && orrery.CodeOf(err) == orrery.NotFound { // the write succeeded; Dkron does not run a disabled job
+	if j.Disabled && check.CodeOf(err) == check.NotFound { // the write succeeded; Dkron does not run a disabled job
 		c.Warn(j.Name, err.Error())
 		return put, nil
 	}
@@ -158,7 +157,7 @@ func (j Job) RunUpdated(c *gateway.Client, put gateway.Written) (gateway.Written
 }
 
 // cautions returns the cautions about replacing the stored job, if there is one, with j.
-func cautions(replaced *storedJob, j *api.Job, job orrery.Job, cfg orrery.ClusterConfig) []string {
+func cautions(replaced *storedJob, j *api.Job, job job.Job, cfg job.ClusterConfig) []string {
 	if !j.MayNeedCaution() && job.Triggers == nil {
 		return nil
 	}
@@ -174,14 +173,14 @@ func cautions(replaced *storedJob, j *api.Job, job orrery.Job, cfg orrery.Cluste
 
 // historyCautions returns a caution if a job keeps fewer executions than the stored one, which is nil for a new job.
 // [api.Job.Cautions] covers history: 0.
-func historyCautions(stored *orrerypb.JobView, job orrery.Job) []string {
-	before := cmp.Or(int(stored.GetRecord().GetJob().GetHistory()), jobs.DefaultHistory)
-	after := cmp.Or(job.History, jobs.DefaultHistory)
-	if stored == nil || after >= before || after == orrery.NoHistory {
+func historyCautions(stored *orrerypb.JobView, j job.Job) []string {
+	before := cmp.Or(int(stored.GetRecord().GetJob().GetHistory()), job.DefaultHistory)
+	after := cmp.Or(j.History, job.DefaultHistory)
+	if stored == nil || after >= before || after == job.NoHistory {
 		return nil
 	}
 	which := "except failures, misses and repairs"
-	if after < jobs.DefaultHistory {
+	if after < job.DefaultHistory {
 		which = "including failures other than the latest"
 	}
 	return []string{fmt.Sprintf("history: is lowered from %d to %d, which deletes any older executions at once, %s",
@@ -189,7 +188,7 @@ func historyCautions(stored *orrerypb.JobView, job orrery.Job) []string {
 }
 
 // keepEmptyConcurrency preserves an explicit concurrency of "": Terraform compares it.
-func keepEmptyConcurrency(body []byte, job *orrery.Job) {
+func keepEmptyConcurrency(body []byte, job *job.Job) {
 	if !bytes.Contains(bytes.ToLower(body), []byte("concurrency")) {
 		return
 	}
@@ -235,7 +234,7 @@ func Versions(c *gateway.Client, name string) ([]api.Version, error) {
 	versions := make([]api.Version, len(records))
 	for i, record := range records {
 		job := wire.ToJob(record.GetJob())
-		job.Former = orrery.FormerRules{} // former_rules is the leader's bookkeeping, not part of a user's edit
+		job.Former = schedule.FormerRules{} // former_rules is the leader's bookkeeping, not part of a user's edit
 		if !c.SeesSecrets(job.Scope()) {
 			job = job.ForReaders()
 		}

@@ -1,13 +1,16 @@
 package plan
 
-import "github.com/orrery-scheduler/orrery"
+import (
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+)
 
 // maxJobs limits the number of jobs plus needs in a list; a need takes about as much memory as a job. A list thus
 // takes at most 150 MB or six times its size.
 const maxJobs = 250_000
 
 func tooManyJobs() error {
-	return orrery.Invalidf("more than %d jobs and needs: send them in several lists, without prune", maxJobs)
+	return check.Invalidf("more than %d jobs and needs: send them in several lists, without prune", maxJobs)
 }
 
 // compactJob is a job of a long list, in about 100 bytes and its text. A decoded job takes ten to twenty times as much,
@@ -25,7 +28,7 @@ type jobSet[S any] struct {
 
 // add adds a job at a position of the list, from 1, or replaces the one with its name. It fails if the list
 // is too long.
-func (s *jobSet[S]) add(job orrery.Job, position int, source S) (*compactJob[S], error) {
+func (s *jobSet[S]) add(job job.Job, position int, source S) (*compactJob[S], error) {
 	s.needs += len(job.Needs) + len(job.WaitFor)
 	if len(s.byName)+s.needs >= maxJobs {
 		return nil, tooManyJobs()

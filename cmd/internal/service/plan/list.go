@@ -7,12 +7,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/withheld"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // ListOptions say how to read a list. The text may set Prune, PruneScope and Scope too.
@@ -173,8 +176,8 @@ func (l *List) add(read *definition.Definition) error {
 	case l.listed > maxJobs:
 		return tooManyJobs()
 	case read.Named != nil &&
-		len(l.definitions) == orrery.MaxCalendars+orrery.MaxPauses+orrery.MaxResources+orrery.MaxScopes:
-		return orrery.Invalidf("more than %d calendars, pauses, resources and scopes, the maximum of a cluster",
+		len(l.definitions) == schedule.MaxCalendars+pause.MaxPauses+placement.MaxResources+access.MaxScopes:
+		return check.Invalidf("more than %d calendars, pauses, resources and scopes, the maximum of a cluster",
 			len(l.definitions))
 	case read.Named != nil:
 		l.definitions = append(l.definitions, read)
@@ -232,7 +235,7 @@ func (l *List) checkOrigin(job api.Job) error {
 	if !api.Displaces(job, stored) {
 		return nil
 	}
-	return orrery.Invalidf("is from %s, and would replace the job from %s: import it with --prefix, or rename it. "+
+	return check.Invalidf("is from %s, and would replace the job from %s: import it with --prefix, or rename it. "+
 		"To replace that job, remove %s from the metadata", api.OriginOf(job.Metadata), api.OriginOf(stored.Metadata), api.OriginKey)
 }
 
@@ -276,7 +279,7 @@ func (l *List) checkOwners() error {
 		return nil
 	}
 	var foreign []api.Mistake
-	var code orrery.Code
+	var code check.Code
 	for _, name := range slices.Sorted(maps.Keys(l.wanted.byName)) {
 		if err := l.client.Err(); err != nil {
 			return err
@@ -288,7 +291,7 @@ func (l *List) checkOwners() error {
 			err, about = l.catalog.CheckJob(job), ""
 		}
 		if err != nil {
-			code = cmp.Or(code, orrery.CodeOf(err))
+			code = cmp.Or(code, check.CodeOf(err))
 			if foreign = append(foreign, read.MistakeIn(name, about, err)); len(foreign) == maxListedErrors {
 				foreign = append(foreign, notChecked)
 				break
@@ -311,6 +314,6 @@ func (l *List) prune() {
 }
 
 // covers reports whether a pause covers a job of the list.
-func (l *List) covers(p orrery.Pause) bool {
+func (l *List) covers(p pause.Pause) bool {
 	return slices.ContainsFunc(l.jobs, func(j *listedJob) bool { return p.CoversJob(j.name, l.scope) })
 }

@@ -4,9 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/pause"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -15,11 +14,11 @@ import (
 
 // lostDateWarnings returns a warning if an edit takes a due time away that would have run: one that a pause holds, or the
 // only one for a date. The callback returns the job before the edit, or nil for a new job.
-func lostDateWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job orrery.Job, now time.Time) []string {
-	pauses := k.Pauses.OfJob(job.Name, job.Scope())
+func lostDateWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, j job.Job, now time.Time) []string {
+	pauses := k.Pauses.OfJob(j.Name, j.Scope())
 	window, isPaused := pauses.At(now)
-	dropsDates := job.Disabled && usesDates(job)
-	if !isPaused && !dropsDates && !isDoneForToday(job, k.Config, now) { // most writes need no look at the stored job
+	dropsDates := j.Disabled && usesDates(j)
+	if !isPaused && !dropsDates && !isDoneForToday(j, k.Config, now) { // most writes need no look at the stored job
 		return nil
 	}
 	view := stored()
@@ -28,20 +27,20 @@ func lostDateWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job or
 		return nil
 	}
 	former, before, err := k.Schedule(view)
-	job.Former = jobs.Replacing(job, former, k.Config, now)
-	if err != nil || former.Disabled || view.GetState().GetDisabled() || (!job.Disabled && former.SameSchedule(job)) {
+	j.Former = job.Replacing(j, former, k.Config, now)
+	if err != nil || former.Disabled || view.GetState().GetDisabled() || (!j.Disabled && former.SameSchedule(j)) {
 		return nil
 	}
-	after, err := orrery.ParseSchedule(job.ScheduleSpec(k.Config, wire.Time(view.GetRecord().GetCreatedNs())))
+	after, err := schedule.Parse(j.ScheduleSpec(k.Config, wire.Time(view.GetRecord().GetCreatedNs())))
 	if err != nil {
 		return nil
 	}
 	if isPaused && !head.After(now) {
-		isKept := !job.Disabled && schedule.Agree(before, after, head, now)
+		isKept := !j.Disabled && schedule.Agree(before, after, head, now)
 		if isKept || !pause.MakesUp(pauses, former.MisfirePolicy(k.Config), before.Prev(now)) {
 			return nil
 		}
-		if !job.Disabled && jobs.SameButForDays(former, job) {
+		if !j.Disabled && job.SameButForDays(former, j) {
 			return []string{fmt.Sprintf(
 				"days: this change skips the due times that the pause %s holds, up to the last day that it closes or opens, "+
 					"unless a calendar has changed that day only since; "+
@@ -54,7 +53,7 @@ func lostDateWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job or
 			window.Pause, head.In(before.Zone()).Format(dueLayout))}
 	}
 	skip := pause.PendingSkip(k.Pauses, former.Name, former.Scope(), now)
-	if job.Disabled && skip != nil && !skip.From.After(head) {
+	if j.Disabled && skip != nil && !skip.From.After(head) {
 		head = before.Next(pause.LastSkipped(skip)) // the skipped due times would not have run anyway
 	}
 	switch date := before.DateOf(head); {
@@ -63,18 +62,18 @@ func lostDateWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job or
 		return []string{fmt.Sprintf(
 			"disabled: the dates from %[1]s on do not run until the job is enabled, and orrery job attention will not list "+
 				"them; to run one: orrery job run %[2]s --date %[1]s",
-			date, job.Name)}
-	case !job.Disabled && hasPassed(after, date, now):
+			date, j.Name)}
+	case !j.Disabled && hasPassed(after, date, now):
 		return []string{fmt.Sprintf(
 			"schedule: the new due time for %[1]s has passed, so that date does not run; to run it: orrery job run %[2]s --date %[1]s",
-			date, job.Name)}
+			date, j.Name)}
 	}
 	return nil
 }
 
 // usesDates reports whether a job's own definition shows that a run for one date does not make up for another.
-func usesDates(job orrery.Job) bool {
-	return job.ForDate.Shift() != 0 || job.FinishBy != "" || jobs.ReadsDate(&job)
+func usesDates(j job.Job) bool {
+	return j.ForDate.Shift() != 0 || j.FinishBy != "" || job.ReadsDate(&j)
 }
 
 // WarnOfDisabling warns the caller if disabling a job skips due times that a pause holds, or dates that count. Call it
@@ -94,19 +93,19 @@ func WarnOfDisabling(c *gateway.Client, name string) {
 }
 
 // isDoneForToday reports whether a job has had a due time for today's date, and has no more for it.
-func isDoneForToday(job orrery.Job, cfg orrery.ClusterConfig, now time.Time) bool {
-	s, err := orrery.ParseSchedule(job.ScheduleSpec(cfg, now))
+func isDoneForToday(job job.Job, cfg job.ClusterConfig, now time.Time) bool {
+	s, err := schedule.Parse(job.ScheduleSpec(cfg, now))
 	return err == nil && s != nil && hasPassed(s, s.DateOf(now), now)
 }
 
 // isAhead reports whether no due time of a schedule has been for a date so far.
-func isAhead(s *orrery.Schedule, date orrery.Date, now time.Time) bool {
+func isAhead(s *schedule.Schedule, date schedule.Date, now time.Time) bool {
 	last := s.Prev(now)
 	return last.IsZero() || s.DateOf(last) < date
 }
 
 // hasPassed reports whether a schedule has due times for a date, and all of them are past.
-func hasPassed(s *orrery.Schedule, date orrery.Date, now time.Time) bool {
+func hasPassed(s *schedule.Schedule, date schedule.Date, now time.Time) bool {
 	if next := s.Next(now); !next.IsZero() && s.DateOf(next) == date {
 		return false
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
@@ -41,7 +40,7 @@ func parseError(err error, all ...api.Mistake) error {
 		}
 		all = []api.Mistake{m}
 	}
-	return &gateway.Refusal{Cause: orrery.Invalidf("Unable to parse payload: %v", err), Mistakes: all}
+	return &gateway.Refusal{Cause: check.Invalidf("Unable to parse payload: %v", err), Mistakes: all}
 }
 
 // Dkron's clients look for these phrases.
@@ -69,7 +68,7 @@ func invalidList(dkron string, all []api.Mistake) error {
 
 func failValidation(dkron, reason string, all []api.Mistake) error {
 	return &gateway.Refusal{
-		Cause:     orrery.Invalidf("%s%s", validationFailed, reason),
+		Cause:     check.Invalidf("%s%s", validationFailed, reason),
 		DkronText: validationFailed + dkron + reason,
 		Mistakes:  all,
 	}
@@ -105,9 +104,9 @@ func mistakesOf(read *definition.Definition, errs []error) []api.Mistake {
 }
 
 // refuse rejects definitions for their mistakes.
-func refuse(code orrery.Code, all []api.Mistake) error {
+func refuse(code check.Code, all []api.Mistake) error {
 	return &gateway.Refusal{
-		Cause:    orrery.Errorf(code, "%s", joinErrors(mistakeLines(all))),
+		Cause:    check.Errorf(code, "%s", joinErrors(mistakeLines(all))),
 		Mistakes: all[:min(len(all), maxListedErrors)],
 	}
 }

@@ -7,10 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -37,7 +39,7 @@ func Move(c *gateway.Client, request api.Moving, dryRun bool) (json.RawMessage, 
 	case dryRun:
 		return json.Marshal(moved)
 	case len(moved.Fixed) > 0:
-		return nil, orrery.Invalidf("nothing was changed: the schedule of job %q cannot be shifted: expected a schedule with a fixed minute that stays on the same day", moved.Fixed[0])
+		return nil, check.Invalidf("nothing was changed: the schedule of job %q cannot be shifted: expected a schedule with a fixed minute that stays on the same day", moved.Fixed[0])
 	case k.WritesPaused:
 		return nil, gateway.ErrWritesPaused
 	}
@@ -73,7 +75,7 @@ func writeMoves(c *gateway.Client, s gateway.Settings, changes []change, memo []
 		if err != nil || failed == nil {
 			return err
 		}
-		return orrery.Errorf(orrery.CodeOf(failed[0]), "%d of %d jobs were moved; the others failed:\n%s",
+		return check.Errorf(check.CodeOf(failed[0]), "%d of %d jobs were moved; the others failed:\n%s",
 			len(changes)-len(failed), len(changes), joinErrors(failed))
 	})
 	return err
@@ -95,7 +97,7 @@ func existing(c *gateway.Client, names []string) ([]*orrerypb.JobView, error) {
 	views := make([]*orrerypb.JobView, len(names))
 	errs := gateway.InParallel(names, func(i int, name string) (err error) {
 		views[i], err = c.PeekJob(name)
-		if orrery.CodeOf(err) == orrery.NotFound {
+		if check.CodeOf(err) == check.NotFound {
 			return nil
 		}
 		return err
@@ -106,7 +108,7 @@ func existing(c *gateway.Client, names []string) ([]*orrerypb.JobView, error) {
 // mover computes moves from the current jobs.
 type mover struct {
 	jobs    map[string]*orrerypb.JobView
-	cfg     orrery.ClusterConfig
+	cfg     job.ClusterConfig
 	now     time.Time
 	repeats *repeats
 }
@@ -126,9 +128,9 @@ func (m mover) plan(request api.Moving) (moved api.Moved, changes []change, err 
 	names := namesIn(request)
 	switch {
 	case len(names) == 0:
-		return moved, nil, orrery.Invalidf("moves: missing: expected moves, or jobs with by_minutes or spread_minutes")
+		return moved, nil, check.Invalidf("moves: missing: expected moves, or jobs with by_minutes or spread_minutes")
 	case len(request.Moves) > 0 && (len(request.Jobs) > 0 || request.By != 0 || request.Spread != 0):
-		return moved, nil, orrery.Invalidf("moves: cannot be combined with jobs, by_minutes or spread_minutes")
+		return moved, nil, check.Invalidf("moves: cannot be combined with jobs, by_minutes or spread_minutes")
 	case len(names) > maxBulk:
 		return moved, nil, tooManySelected(len(names))
 	}
@@ -136,9 +138,9 @@ func (m mover) plan(request api.Moving) (moved api.Moved, changes []change, err 
 	for _, name := range names {
 		switch {
 		case m.jobs[name] == nil:
-			return moved, nil, orrery.Errorf(orrery.NotFound, "nothing was changed: no job %q", name)
+			return moved, nil, check.Errorf(check.NotFound, "nothing was changed: no job %q", name)
 		case seen[name]:
-			return moved, nil, orrery.Invalidf("job %q: expected each job once", name)
+			return moved, nil, check.Invalidf("job %q: expected each job once", name)
 		}
 		seen[name] = true
 	}
@@ -173,9 +175,9 @@ func (m mover) shifted(request api.Moving) (moves []api.Move, fixed []string, er
 	const day = 24 * 60
 	switch {
 	case request.By <= -day || request.By >= day:
-		return nil, nil, orrery.Invalidf("by_minutes %d: expected less than a day", request.By)
+		return nil, nil, check.Invalidf("by_minutes %d: expected less than a day", request.By)
 	case request.Spread < 0 || request.Spread >= day:
-		return nil, nil, orrery.Invalidf("spread_minutes %d: expected 0 to %d", request.Spread, day-1)
+		return nil, nil, check.Invalidf("spread_minutes %d: expected 0 to %d", request.Spread, day-1)
 	}
 	var movable []string
 	for _, name := range request.Jobs {
@@ -197,7 +199,7 @@ func (m mover) shifted(request api.Moving) (moves []api.Move, fixed []string, er
 }
 
 // check returns a move with its effects, and the job after it.
-func (m mover) check(request api.Move) (move api.Move, job orrery.Job, err error) {
+func (m mover) check(request api.Move) (move api.Move, job job.Job, err error) {
 	record := m.jobs[request.Job].GetRecord()
 	job = wire.ToJob(record.GetJob())
 	move = api.Move{
@@ -208,19 +210,19 @@ func (m mover) check(request api.Move) (move api.Move, job orrery.Job, err error
 	}
 	switch {
 	case move.To == "":
-		return move, job, orrery.Invalidf("job %q: to: missing: expected a schedule", job.Name)
+		return move, job, check.Invalidf("job %q: to: missing: expected a schedule", job.Name)
 	case cmp.Or(request.From, job.Schedule) != job.Schedule:
-		return move, job, orrery.Errorf(orrery.Conflict, "nothing was changed: job %q now has the schedule %q, not %q",
+		return move, job, check.Errorf(check.Conflict, "nothing was changed: job %q now has the schedule %q, not %q",
 			job.Name, job.Schedule, request.From)
 	}
 	created := wire.Time(record.GetCreatedNs())
 	// A schedule that has become invalid can be replaced.
-	before, _ := orrery.ParseSchedule(job.ScheduleSpec(m.cfg, created))
+	before, _ := schedule.Parse(job.ScheduleSpec(m.cfg, created))
 	job.Schedule = move.To
 	if err := job.Validate(m.cfg); err != nil {
-		return move, job, orrery.Invalidf("nothing was changed: job %q: %v", job.Name, err)
+		return move, job, check.Invalidf("nothing was changed: job %q: %v", job.Name, err)
 	}
-	after, err := orrery.ParseSchedule(job.ScheduleSpec(m.cfg, created))
+	after, err := schedule.Parse(job.ScheduleSpec(m.cfg, created))
 	if err != nil {
 		return move, job, err
 	}
@@ -238,7 +240,7 @@ func (m mover) check(request api.Move) (move api.Move, job orrery.Job, err error
 
 // oneTimeEffect returns the one-time effect of replacing a schedule now: a run that is moved across the current time is
 // repeated or skipped.
-func oneTimeEffect(before, after *orrery.Schedule, now time.Time) string {
+func oneTimeEffect(before, after *schedule.Schedule, now time.Time) string {
 	last, next := before.Prev(now), before.Next(now)
 	if last.IsZero() || next.IsZero() {
 		return ""

@@ -5,13 +5,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/agenda"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -42,7 +42,7 @@ func (p *Planner) ReadNamed(
 		return none, parseError(err)
 	}
 	if read.Named.Kind() != kind || read.Name() != name {
-		return none, orrery.Invalidf("the body defines the %s %q: expected the %s %q, as in the path",
+		return none, check.Invalidf("the body defines the %s %q: expected the %s %q, as in the path",
 			read.Named.Kind(), read.Name(), kind, name)
 	}
 	k, err := c.LatestCatalog()
@@ -54,14 +54,14 @@ func (p *Planner) ReadNamed(
 	}
 	after, invalid := p.validateNamed(c, k, []*definition.Definition{read}, "")
 	if invalid != nil {
-		err = refuse(orrery.Invalid, invalid)
+		err = refuse(check.Invalid, invalid)
 		if forWrite {
 			err = c.Unless(err).WriteNamed(&orrerypb.WriteNamed{Named: &orrerypb.Named{Kind: kind, Name: name}})
 		}
 		return NamedChange{Change: api.Change{Kind: kind, Name: name, Action: api.ActionNone}}, err
 	}
 	changes, err := p.compareNamed(
-		newRepeats(c, k), after, []*definition.Definition{read}, func(orrery.Pause) bool { return false },
+		newRepeats(c, k), after, []*definition.Definition{read}, func(pause.Pause) bool { return false },
 	)
 	if err != nil {
 		return none, err
@@ -102,7 +102,7 @@ func (p *Planner) validateNamed(
 			problems = append(problems, err)
 		}
 		if err := p.opts.CheckReceivers(read.Named.Notify); err != nil {
-			problems = append(problems, orrery.Invalidf("notify %v", err))
+			problems = append(problems, check.Invalidf("notify %v", err))
 		}
 		if err := assignResourceScope(c, read.Named, k); err != nil {
 			problems = append(problems, err)
@@ -136,7 +136,7 @@ func definitionsOf(all []*definition.Definition) (named []api.Named) {
 // compareNamed compares valid definitions with r.catalog, and returns their changes in the order of their kinds.
 // after has their calendars. coversListed reports whether a pause covers one of the jobs that are written with them.
 func (p *Planner) compareNamed(
-	r *repeats, after gateway.Catalog, all []*definition.Definition, coversListed func(orrery.Pause) bool,
+	r *repeats, after gateway.Catalog, all []*definition.Definition, coversListed func(pause.Pause) bool,
 ) (changes []NamedChange, err error) {
 	c, k := r.client, r.catalog
 	var jobs []agenda.Job

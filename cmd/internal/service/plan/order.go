@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // step is the part of a change that determines its order.
@@ -29,7 +29,7 @@ func (ch change) order() step {
 	return s
 }
 
-func stepOf(job orrery.Job, position int) step {
+func stepOf(job job.Job, position int) step {
 	s := step{name: job.Name, waits: int32(len(job.WaitFor)), position: int32(position)}
 	for _, need := range slices.Concat(job.Needs, job.WaitFor) {
 		s.needs = append(s.needs, need.Job)
@@ -50,7 +50,7 @@ func inOrder[T ordered](wanted map[string]T) []T {
 			needs[name] = s.needs
 		}
 	}
-	return byDepth(wanted, orrery.Depths(needs))
+	return byDepth(wanted, job.Depths(needs))
 }
 
 func byDepth[T ordered](wanted map[string]T, depths map[string]int) []T {

@@ -14,11 +14,11 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/agenda"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/withheld"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // Options are what a Planner needs of its member.
@@ -69,7 +69,7 @@ func (p *Planner) admit(c *gateway.Client, t Text) (done func(), err error) {
 		return func() {}, nil
 	}
 	if int64(len(t.Bytes)) > p.opts.MaxYAML {
-		return nil, orrery.Invalidf(
+		return nil, check.Invalidf(
 			"%d bytes of YAML: expected at most %d; JSON, which orrery job apply sends, may be larger",
 			len(t.Bytes), p.opts.MaxYAML,
 		)
@@ -80,7 +80,7 @@ func (p *Planner) admit(c *gateway.Client, t Text) (done func(), err error) {
 		values += bytes.Count(t.Bytes, []byte(begins))
 	}
 	if values > maxYAMLValues {
-		return nil, orrery.Invalidf(
+		return nil, check.Invalidf(
 			"%d lines and list items of YAML: expected at most %d; JSON, which orrery job apply sends, may have more",
 			values, maxYAMLValues,
 		)

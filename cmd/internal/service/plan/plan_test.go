@@ -12,11 +12,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -43,25 +43,25 @@ func clientOf(ctx context.Context) *gateway.Client {
 	return gateway.New(racks{}, gateway.Options{}).AsMember(ctx)
 }
 
-func onRack(rack string) orrery.Job {
-	return orrery.Job{Name: "backup", Executor: "shell", Tags: map[string]string{"rack": rack}}
+func onRack(rack string) job.Job {
+	return job.Job{Name: "backup", Executor: "shell", Tags: map[string]string{"rack": rack}}
 }
 
 func TestUnmatchedTags(t *testing.T) {
 	for name, test := range map[string]struct {
-		job  orrery.Job
+		job  job.Job
 		want string
 	}{
-		"no tags":                  {orrery.Job{Name: "any", Executor: "shell"}, ""},
+		"no tags":                  {job.Job{Name: "any", Executor: "shell"}, ""},
 		"they match":               {onRack("07"), ""},
 		"no alive member has them": {onRack("8"), "no matching member answers: db2"},
 		"no member has them":       {onRack("9"), "no member has rack=9; db1 has rack=07"},
 		// Reported elsewhere.
 		"only the executor is missing": {
-			orrery.Job{Name: "x", Executor: "kafka", Tags: map[string]string{"rack": "07"}}, "",
+			job.Job{Name: "x", Executor: "kafka", Tags: map[string]string{"rack": "07"}}, "",
 		},
 	} {
-		if got := shortfall(rosterOf(clientOf(t.Context())), test.job, orrery.ClusterConfig{}); got != test.want {
+		if got := shortfall(rosterOf(clientOf(t.Context())), test.job, job.ClusterConfig{}); got != test.want {
 			t.Errorf("%s: %q, want %q", name, got, test.want)
 		}
 	}
@@ -105,7 +105,7 @@ func TestAPlanCountsFromTheCreation(t *testing.T) {
 		existing: map[string]*existingJob{"old": {createdNs: now.Add(-10 * time.Minute).UnixNano()}},
 	}
 	for name, want := range map[string]time.Duration{"old": 50 * time.Minute, "new": time.Hour} {
-		_, next := l.schedule(orrery.Job{Name: name, Schedule: "@every 1h"})
+		_, next := l.schedule(job.Job{Name: name, Schedule: "@every 1h"})
 		if len(next) != 1 || !next[0].Due.Equal(now.Add(want)) {
 			t.Errorf("%s is next due at %v, want in %s", name, next, want)
 		}

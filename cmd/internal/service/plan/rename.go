@@ -6,8 +6,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -26,7 +28,7 @@ func Rename(c *gateway.Client, from, to string, version uint64) (*orrerypb.JobVi
 	}
 	c.Warn(to, r.cautions[to]...)
 	r.skip()
-	view, err := c.JobAfter(done, orrery.Job{Name: to})
+	view, err := c.JobAfter(done, job.Job{Name: to})
 	if err != nil {
 		return nil, done, err
 	}
@@ -57,7 +59,7 @@ func repeatsOfRename(c *gateway.Client, from, to string) (*repeats, error) {
 // renameWarnings lists what follows from the new name of a job, outside the cluster or in its due times.
 func renameWarnings(view *orrerypb.JobView, from string) (all []string) {
 	renamed, state := gateway.DefinitionOf(view), view.GetState()
-	if orrery.DueTimesFollowName(renamed) {
+	if job.DueTimesFollowName(renamed) {
 		text := "the ~ in its schedule is derived from the job's name, so its due times have moved"
 		if next := wire.Time(state.GetNextNs()); !next.IsZero() {
 			text += "; the next is " + next.UTC().Format("2006-01-02 15:04:05 UTC")
@@ -67,7 +69,7 @@ func renameWarnings(view *orrerypb.JobView, from string) (all []string) {
 	if renamed.Elsewhere() {
 		all = append(all, fmt.Sprintf("pings for %s now get 404: change the name in their URL, or in ORRERY_JOB", from))
 	}
-	if slices.ContainsFunc(renamed.Triggers, func(t orrery.Trigger) bool { return t.Kind == orrery.TriggerCall }) {
+	if slices.ContainsFunc(renamed.Triggers, func(t job.Trigger) bool { return t.Kind == option.TriggerCall }) {
 		all = append(all, fmt.Sprintf("calls for %s now get 404: change the name in their URL", from))
 	}
 	if store.TroubleOf(state) != 0 {
@@ -93,7 +95,7 @@ func (l *List) findRenamed() error {
 	}
 	for _, former := range slices.Sorted(maps.Keys(l.renamedTo)) {
 		if j := l.wanted.byName[l.renamedTo[former]]; j != nil && j.deletes {
-			return orrery.Errorf(orrery.Conflict, "job %q was renamed to %q, which prune would delete with its history: write the new name in the files, or delete that job first", former, j.name)
+			return check.Errorf(check.Conflict, "job %q was renamed to %q, which prune would delete with its history: write the new name in the files, or delete that job first", former, j.name)
 		}
 	}
 	return nil

@@ -7,11 +7,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/agenda"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/pauses"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/pause"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -49,7 +50,7 @@ func newRepeats(c *gateway.Client, k gateway.Catalog) *repeats {
 
 // addEdit examines the replacement of a stored job, which is nil for a new job. cfg has the calendars after the request.
 // An error means that the job could not be read.
-func (r *repeats) addEdit(stored *orrerypb.JobView, edited orrery.Job, cfg orrery.ClusterConfig) error {
+func (r *repeats) addEdit(stored *orrerypb.JobView, edited job.Job, cfg job.ClusterConfig) error {
 	if stored == nil || gateway.DefinitionOf(stored).SameSchedule(edited) {
 		return nil
 	}
@@ -63,7 +64,7 @@ func (r *repeats) addEdit(stored *orrerypb.JobView, edited orrery.Job, cfg orrer
 // addCalendar examines the users of an edited calendar, except those that were examined already, and returns the
 // cautions about them. cfg has the calendars after the request.
 func (r *repeats) addCalendar(
-	all []agenda.Job, calendar string, cfg orrery.ClusterConfig,
+	all []agenda.Job, calendar string, cfg job.ClusterConfig,
 ) (cautions []string, err error) {
 	for _, name := range agenda.MayRepeat(r.client.Context(), all, calendar, cfg.Calendars) {
 		if _, examined := r.cautions[name]; examined {
@@ -83,16 +84,16 @@ func (r *repeats) addCalendar(
 }
 
 // examine records whether the next due time of edited repeats the latest of the stored job, and whether it is skipped.
-func (r *repeats) examine(stored *orrerypb.JobView, edited orrery.Job, cfg orrery.ClusterConfig) {
+func (r *repeats) examine(stored *orrerypb.JobView, edited job.Job, cfg job.ClusterConfig) {
 	r.cautions[edited.Name] = nil
 	former, before, err := r.catalog.Schedule(stored)
 	if err != nil || edited.Elsewhere() {
 		return
 	}
-	edited.Former = jobs.Replacing(edited, former, cfg, r.now)
+	edited.Former = job.Replacing(edited, former, cfg, r.now)
 	created := wire.Time(stored.GetRecord().GetCreatedNs())
 	spec := edited.ScheduleSpec(cfg, created)
-	after, err := orrery.ParseSchedule(spec)
+	after, err := schedule.Parse(spec)
 	if err != nil {
 		return
 	}
@@ -131,11 +132,13 @@ func (r *repeats) examine(stored *orrerypb.JobView, edited orrery.Job, cfg orrer
 
 // repeatOfManualRun returns the new due time for today's date and the time of the latest success, if only a manual run
 // has done that date, and the stored schedule would not have done it again. Otherwise due is zero.
-func (r *repeats) repeatOfManualRun(job *orrerypb.JobView, before, after *orrery.Schedule) (due, succeeded time.Time) {
+func (r *repeats) repeatOfManualRun(
+	job *orrerypb.JobView, before, after *schedule.Schedule,
+) (due, succeeded time.Time) {
 	state, date := job.GetState(), after.DateOf(r.now)
 	last := wire.Time(state.GetLastDecidedNs())
 	wasDue := !last.IsZero() && before.DateOf(last) == date && store.HasFired(state, wire.Nanos(last))
-	if wasDue || store.EndOn(state.GetEnds(), date) != orrery.OutcomeSucceeded || !hasPassed(before, date, r.now) {
+	if wasDue || store.EndOn(state.GetEnds(), date) != execution.OutcomeSucceeded || !hasPassed(before, date, r.now) {
 		return time.Time{}, time.Time{}
 	}
 	return schedule.OnlyDueAhead(after, date, r.now), wire.Time(state.GetLastSuccessNs())
@@ -143,9 +146,9 @@ func (r *repeats) repeatOfManualRun(job *orrerypb.JobView, before, after *orrery
 
 // isSettled reports whether a past due time, which is for the given date, needs no second one: it has fired, its date has
 // succeeded, or it was skipped with `orrery job skip`. A failure stays listed, and its retry does the work.
-func (r *repeats) isSettled(job *orrerypb.JobView, due time.Time, date orrery.Date) bool {
+func (r *repeats) isSettled(job *orrerypb.JobView, due time.Time, date schedule.Date) bool {
 	state := job.GetState()
-	if store.EndOn(state.GetEnds(), date) == orrery.OutcomeSucceeded || store.HasFired(state, wire.Nanos(due)) {
+	if store.EndOn(state.GetEnds(), date) == execution.OutcomeSucceeded || store.HasFired(state, wire.Nanos(due)) {
 		return true
 	}
 	return pause.SkipCovering(r.catalog.Pauses, state.GetName(), gateway.ScopeOf(job), due) != nil
@@ -166,7 +169,7 @@ func wasTryOut(job *orrerypb.JobView, due time.Time) bool {
 // maySkip reports whether the request may write one more pause in a scope.
 func (r *repeats) maySkip(scope string) bool {
 	room := min(maxRepeatsSkipped, pause.MaxForAutomatic-len(r.catalog.Pauses))
-	return !r.onlyWarn && len(r.skips) < room && r.client.Caller().Rights.May(orrery.RoleWrite, scope)
+	return !r.onlyWarn && len(r.skips) < room && r.client.Caller().Rights.May(access.RoleWrite, scope)
 }
 
 // skip writes the skips, and warns the caller of each that fails. Call it after the edits, even if they have failed,

@@ -1,9 +1,9 @@
 package plan
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/access"
 )
 
 // assignResourceScope gives a resource the scope that it lacks: that of the existing one, or else the home of its
@@ -12,7 +12,7 @@ import (
 func assignResourceScope(c *gateway.Client, n *api.Named, k gateway.Catalog) (err error) {
 	switch current := k.Record(api.KindResource, n.Name()); {
 	case n.Kind() != api.KindResource:
-	case n.Scope == orrery.AllScopes:
+	case n.Scope == access.AllScopes:
 		n.Scope = ""
 	case n.Scope != "":
 	case current != nil:

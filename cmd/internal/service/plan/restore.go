@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -122,10 +124,10 @@ func (r *restorer) decode(element json.RawMessage) (change, error) {
 // validateImported is validateJob for a job from another scheduler. It also accepts unknown executors: the job waits
 // for a member that offers one.
 func validateImported(
-	c *gateway.Client, members roster, j *api.Job, cfg orrery.ClusterConfig,
-) (orrery.Job, []string, error) {
+	c *gateway.Client, members roster, j *api.Job, cfg job.ClusterConfig,
+) (job.Job, []string, error) {
 	job, notes, err := validateJob(c, members, j, cfg)
-	if _, ours := orrery.ExecutorOptions(j.Executor); err == nil || ours {
+	if _, ours := option.OfExecutor(j.Executor); err == nil || ours {
 		return job, notes, err
 	}
 	job, err = j.ToDomain(cfg)
@@ -165,7 +167,7 @@ func (r *restorer) write() {
 				r.report.Written(o.name, o.warnings)
 			}
 		}
-		if n := len(outcomes); n > 0 && orrery.CodeOf(outcomes[n-1].err) == orrery.Unavailable {
+		if n := len(outcomes); n > 0 && check.CodeOf(outcomes[n-1].err) == check.Unavailable {
 			unavailable = outcomes[n-1].err
 		}
 		r.report.Flush()

@@ -6,11 +6,10 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -35,35 +34,35 @@ func (w writer) complete(j *api.Job, stored *storedJob) error {
 	if mayMeanPlugin(j) {
 		j.Rules = w.rulesOfKubernetes(j, stored.view())
 	}
-	j.Amend(w.catalog.Config, func(sent orrery.Job) (orrery.Job, bool) {
-		job := sent
+	j.Amend(w.catalog.Config, func(sent job.Job) (job.Job, bool) {
+		j := sent
 		if w.client.IsOld() {
-			job = jobs.WithNewerKeys(job, gateway.DefinitionOf(stored.view()))
+			j = job.WithNewerKeys(j, gateway.DefinitionOf(stored.view()))
 		}
 		if w.client.DropsVersion9Keys() {
-			job = jobs.WithVersion9Keys(job, gateway.DefinitionOf(stored.view()))
+			j = job.WithVersion9Keys(j, gateway.DefinitionOf(stored.view()))
 		}
-		if stored.passesOnLegacy && !job.Legacy {
-			job.Legacy = jobs.InheritsLegacy(job, gateway.DefinitionOf(stored.view()))
+		if stored.passesOnLegacy && !j.Legacy {
+			j.Legacy = job.InheritsLegacy(j, gateway.DefinitionOf(stored.view()))
 		}
-		job.Rules = w.rulesOf(job, stored)
-		inherits := job.Legacy != sent.Legacy || job.Rules != sent.Rules
-		return job, w.client.IsOld() || w.client.DropsVersion9Keys() || inherits
+		j.Rules = w.rulesOf(j, stored)
+		inherits := j.Legacy != sent.Legacy || j.Rules != sent.Rules
+		return j, w.client.IsOld() || w.client.DropsVersion9Keys() || inherits
 	})
 	return stored.err
 }
 
 // rulesOf returns the rules number for a submitted job, which selects the release whose semantics apply. The result is
 // 0 if the current rules apply, or if the job means the same under all rules.
-func (w writer) rulesOf(job orrery.Job, stored *storedJob) orrery.Rules {
-	var fresh orrery.Rules
+func (w writer) rulesOf(j job.Job, stored *storedJob) schedule.Rules {
+	var fresh schedule.Rules
 	switch {
 	case !w.catalog.Has(feature.Rules): // during an upgrade, the state can only assign its oldest server's rules
-		return cmp.Or(job.Rules, gateway.DefinitionOf(stored.view()).Rules)
+		return cmp.Or(j.Rules, gateway.DefinitionOf(stored.view()).Rules)
 	case w.client.IsOld():
 		fresh = schedule.Rules7
 	}
-	return jobs.InheritedRules(job, stored.versions, fresh)
+	return job.InheritedRules(j, stored.versions, fresh)
 }
 
 // unrestorable returns a warning for an old client if a job's versions, given latest first, differ in keys that the
@@ -71,7 +70,7 @@ func (w writer) rulesOf(job orrery.Job, stored *storedJob) orrery.Rules {
 // back as an ordinary edit, without them.
 func unrestorable(versions []*orrerypb.JobRecord) []string {
 	current := wire.ToJob(versions[0].GetJob())
-	lacks := func(a, b orrery.Job) bool { return !reflect.DeepEqual(a, jobs.WithNewerKeys(a, b)) }
+	lacks := func(a, b job.Job) bool { return !reflect.DeepEqual(a, job.WithNewerKeys(a, b)) }
 	for _, record := range versions[1:] {
 		former := wire.ToJob(record.GetJob())
 		hasOtherRules := schedule.OrCurrent(former.Rules) != schedule.OrCurrent(current.Rules)
@@ -85,16 +84,16 @@ func unrestorable(versions []*orrerypb.JobRecord) []string {
 
 // movedDates returns a warning if a change of the job's rules number moves a due time within a year, because releases
 // count working days differently. The warning names the first date that moves.
-func movedDates(stored *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, now time.Time) []string {
+func movedDates(stored *orrerypb.JobView, j job.Job, cfg job.ClusterConfig, now time.Time) []string {
 	former := gateway.DefinitionOf(stored)
-	if !jobs.CountsWorkingDates(former) || schedule.OrCurrent(former.Rules) == schedule.OrCurrent(job.Rules) {
+	if !job.CountsWorkingDates(former) || schedule.OrCurrent(former.Rules) == schedule.OrCurrent(j.Rules) {
 		return nil
 	}
-	job.Former = jobs.Replacing(job, former, cfg, now)
-	kept := job
+	j.Former = job.Replacing(j, former, cfg, now)
+	kept := j
 	kept.Rules = former.Rules
 	kept.Former = former.Former
-	before, after, differs := jobs.FirstMove(kept, job, cfg, now)
+	before, after, differs := job.FirstMove(kept, j, cfg, now)
 	if !differs {
 		return nil
 	}

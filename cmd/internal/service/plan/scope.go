@@ -4,25 +4,28 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // assignScope sets the scope of a job: that of its definition, else that of its list, else that of the existing job,
 // else the home of its author. Applying a list never takes a job from another scope.
-func assignScope(job *orrery.Job, current *orrerypb.JobView, list string, author orrery.Rights) error {
+func assignScope(job *job.Job, current *orrerypb.JobView, list string, author access.Rights) error {
 	declared, hasScope := job.Metadata[api.ScopeKey]
 	existing := gateway.ScopeOf(current)
 	switch {
 	case hasScope && list != "" && declared != list:
-		return orrery.Invalidf("the job has scope %q, but the list has scope %q", declared, list)
+		return check.Invalidf("the job has scope %q, but the list has scope %q", declared, list)
 	case hasScope:
 	case existing != "" && list != "" && existing != list:
-		return orrery.Errorf(orrery.Conflict, "it belongs to scope %q: to move it, write scope: %s in its definition",
+		return check.Errorf(check.Conflict, "it belongs to scope %q: to move it, write scope: %s in its definition",
 			existing, list)
 	case existing != "":
 		api.SetScope(job, existing, api.HasScopeInMetadata(current.GetRecord().GetJob().GetLabels()))
@@ -39,12 +42,12 @@ func assignScope(job *orrery.Job, current *orrerypb.JobView, list string, author
 }
 
 // assignOwnScope is assignScope for a single job. Until a scope is defined, scopes are labels that a write replaces.
-func assignOwnScope(c *gateway.Client, job *orrery.Job, k gateway.Catalog) error {
+func assignOwnScope(c *gateway.Client, job *job.Job, k gateway.Catalog) error {
 	if _, hasScope := job.Metadata[api.ScopeKey]; hasScope || (!k.Scoped && !c.Caller().FromState()) {
 		return nil
 	}
 	current, err := c.LatestJob(job.Name)
-	if err != nil && orrery.CodeOf(err) != orrery.NotFound {
+	if err != nil && check.CodeOf(err) != check.NotFound {
 		return err
 	}
 	return assignScope(job, current, "", c.Caller().Rights)
@@ -56,13 +59,13 @@ func assignNamedScope(c *gateway.Client, n *api.Named, k gateway.Catalog, list s
 	if n.Kind() == api.KindScope || n.Kind() == api.KindResource || len(n.Members) > 0 {
 		return nil
 	}
-	current, everywhere := k.Record(n.Kind(), n.Name()), c.Caller().Rights.May(orrery.RoleWrite, orrery.AllScopes)
+	current, everywhere := k.Record(n.Kind(), n.Name()), c.Caller().Rights.May(access.RoleWrite, access.AllScopes)
 	switch existing := wire.ScopeOf(current.GetNamed()); {
-	case n.Scope == orrery.AllScopes:
+	case n.Scope == access.AllScopes:
 		n.Scope = ""
 	case n.Scope != "", everywhere && !k.Scoped && list == "":
 	case existing != "" && list != "" && existing != list:
-		return orrery.Errorf(orrery.Conflict, "it belongs to scope %q: to move it, write scope: %s in its definition",
+		return check.Errorf(check.Conflict, "it belongs to scope %q: to move it, write scope: %s in its definition",
 			existing, list)
 	case current != nil && (existing != "" || list == "" || !everywhere):
 		n.Scope = existing
@@ -82,7 +85,7 @@ func assignNamedScope(c *gateway.Client, n *api.Named, k gateway.Catalog, list s
 // definedScope returns the name of a scope if the catalog or one of some definitions defines it, or else "".
 func definedScope(name string, k gateway.Catalog, all []*definition.Definition) string {
 	defines := func(d *definition.Definition) bool { return d.Named.Kind() == api.KindScope && d.Name() == name }
-	if name != orrery.AllScopes && (k.Scope(name) != nil || slices.ContainsFunc(all, defines)) {
+	if name != access.AllScopes && (k.Scope(name) != nil || slices.ContainsFunc(all, defines)) {
 		return name
 	}
 	return ""
@@ -90,15 +93,15 @@ func definedScope(name string, k gateway.Catalog, all []*definition.Definition) 
 
 // scopeWarnings reports, for a job outside the defined scopes, a name that resembles one of theirs, and what their
 // users mean for it.
-func scopeWarnings(r roster, k gateway.Catalog, job orrery.Job) (all []string) {
+func scopeWarnings(r roster, k gateway.Catalog, job job.Job) (all []string) {
 	if !k.Scoped || k.Scope(job.Scope()) != nil {
 		return nil
 	}
-	if near := orrery.Nearest(job.Scope(), k.ScopeNames()); near != "" && job.Scope() != "" {
+	if near := check.Nearest(job.Scope(), k.ScopeNames()); near != "" && job.Scope() != "" {
 		all = append(all, fmt.Sprintf("scope %s is not defined, so it is only a label; did you mean %s?",
 			job.Scope(), near))
 	}
-	members, p := r.alive, orrery.Placement{Tags: job.Tags, Scope: job.Scope()}
+	members, p := r.alive, placement.Placement{Tags: job.Tags, Scope: job.Scope()}
 	if intrusion := k.Intrusion(&job, members); intrusion != "" {
 		return append(all, intrusion)
 	}
@@ -118,12 +121,12 @@ func scopeWarnings(r roster, k gateway.Catalog, job orrery.Job) (all []string) {
 func checkScope(d api.Declaration) error {
 	switch {
 	case d.Prune && d.Scope != "":
-		return orrery.Invalidf("prune: only deletes jobs without a scope: use prune_scope to delete those of scope %q",
+		return check.Invalidf("prune: only deletes jobs without a scope: use prune_scope to delete those of scope %q",
 			d.Scope)
 	case d.PruneScope && d.Scope == "":
-		return orrery.Invalidf("prune_scope: scope is missing: expected the scope to prune")
+		return check.Invalidf("prune_scope: scope is missing: expected the scope to prune")
 	case (d.Prune || d.PruneScope) && d.Jobs == nil:
-		return orrery.Invalidf(
+		return check.Invalidf(
 			"jobs: missing: prune would delete all jobs; expected the jobs to keep, or [] to delete all",
 		)
 	}

@@ -6,12 +6,11 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/pause"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -20,8 +19,8 @@ import (
 
 // skipWarnings returns warnings if an edit moves or removes a due time that the user has skipped with `orrery job
 // skip`. The callback returns the job before the edit, or nil for a new job.
-func skipWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job orrery.Job, now time.Time) []string {
-	skip := pause.PendingSkip(k.Pauses, job.Name, job.Scope(), now)
+func skipWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, j job.Job, now time.Time) []string {
+	skip := pause.PendingSkip(k.Pauses, j.Name, j.Scope(), now)
 	if skip == nil {
 		return nil
 	}
@@ -33,8 +32,8 @@ func skipWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job orrery
 	if err != nil {
 		return nil
 	}
-	job.Former = jobs.Replacing(job, former, k.Config, now)
-	after, err := orrery.ParseSchedule(job.ScheduleSpec(k.Config, wire.Time(view.GetRecord().GetCreatedNs())))
+	j.Former = job.Replacing(j, former, k.Config, now)
+	after, err := schedule.Parse(j.ScheduleSpec(k.Config, wire.Time(view.GetRecord().GetCreatedNs())))
 	if err != nil {
 		return nil
 	}
@@ -44,7 +43,7 @@ func skipWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job orrery
 		if !end.from.After(now) || !schedule.IsDueTime(before, end.from) || schedule.IsDueTime(after, end.from) {
 			continue
 		}
-		fate := "no longer exists, and no other due time is skipped instead; check orrery job next " + job.Name
+		fate := "no longer exists, and no other due time is skipped instead; check orrery job next " + j.Name
 		if !end.to.Equal(end.from) && k.Has(feature.MovedSkips) {
 			fate = fmt.Sprintf("moves to %s, and stays skipped; orrery resume %s undoes that",
 				end.to.In(after.Zone()).Format(dueLayout), skip.Name)
@@ -62,7 +61,7 @@ func skipWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job orrery
 		}
 		warnings = append(warnings, fmt.Sprintf(
 			"schedule: the pause %[1]s now skips %[2]s due times instead of %[3]d; to choose them again, "+
-				"run orrery resume %[1]s, and then orrery job skip %[4]s", skip.Name, count, was, job.Name))
+				"run orrery resume %[1]s, and then orrery job skip %[4]s", skip.Name, count, was, j.Name))
 	}
 	return warnings
 }
@@ -71,7 +70,7 @@ func skipWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job orrery
 const maxCounted = 1000
 
 // countDue counts the due times from first to last that come after now, up to maxCounted. s may be nil.
-func countDue(s *orrery.Schedule, first, last, now time.Time) (n int) {
+func countDue(s *schedule.Schedule, first, last, now time.Time) (n int) {
 	if s == nil {
 		return 0
 	}
@@ -94,7 +93,7 @@ func (l *List) warnOfIdleSkips() {
 			continue
 		}
 		schedules := l.schedulesOf(skip.Jobs[0])
-		isSkipped := func(s *orrery.Schedule) bool { return schedule.IsDueTime(s, pause.LastSkipped(&skip)) }
+		isSkipped := func(s *schedule.Schedule) bool { return schedule.IsDueTime(s, pause.LastSkipped(&skip)) }
 		if len(schedules) > 0 && !slices.ContainsFunc(schedules, isSkipped) {
 			l.named[i].Warnings = append(ch.Warnings, fmt.Sprintf(
 				"job %[1]s is not due at the time that this pause skips: check orrery job next %[1]s, and skip again", skip.Jobs[0]))
@@ -103,7 +102,7 @@ func (l *List) warnOfIdleSkips() {
 }
 
 // schedulesOf returns the valid schedules that a job has before and after the list is applied.
-func (l *List) schedulesOf(name string) (all []*orrery.Schedule) {
+func (l *List) schedulesOf(name string) (all []*schedule.Schedule) {
 	created := l.now
 	if view := l.existing[name].view(); view != nil {
 		created = wire.Time(view.GetRecord().GetCreatedNs())
@@ -113,7 +112,7 @@ func (l *List) schedulesOf(name string) (all []*orrery.Schedule) {
 	}
 	if listed := l.wanted.byName[name]; listed != nil {
 		job := l.decode(listed).job
-		if written, err := orrery.ParseSchedule(job.ScheduleSpec(l.catalog.Config, created)); err == nil {
+		if written, err := schedule.Parse(job.ScheduleSpec(l.catalog.Config, created)); err == nil {
 			all = append(all, written)
 		}
 	}
@@ -158,7 +157,7 @@ func isOutdatedSkip(c *gateway.Client, k gateway.Catalog, n *api.Named) (bool, e
 	if err != nil {
 		return false, nil // without a valid schedule, the job has no due time to skip
 	}
-	endsAtDueTime := func(p *orrery.Pause) bool { return schedule.IsDueTime(times, pause.LastSkipped(p)) }
+	endsAtDueTime := func(p *pause.Pause) bool { return schedule.IsDueTime(times, pause.LastSkipped(p)) }
 	if !endsAtDueTime(&stored.Pause) || endsAtDueTime(&sent) {
 		return false, nil
 	}
@@ -167,13 +166,13 @@ func isOutdatedSkip(c *gateway.Client, k gateway.Catalog, n *api.Named) (bool, e
 
 // hadWindow reports whether any stored version of the pause p has the same From and Until as p. If no version has, the
 // period in p is a deliberate edit, and does not come from an old export.
-func hadWindow(c *gateway.Client, p orrery.Pause) (bool, error) {
+func hadWindow(c *gateway.Client, p pause.Pause) (bool, error) {
 	versions, err := c.Named(api.KindPause, p.Name, true)
 	if err != nil {
 		return false, readFailure(err)
 	}
 	return slices.ContainsFunc(versions, func(v api.NamedView) bool {
-		former, _ := v.Definition.ToPause(orrery.ClusterConfig{})
+		former, _ := v.Definition.ToPause(job.ClusterConfig{})
 		return former.From.Equal(p.From) && former.Until.Equal(p.Until)
 	}), nil
 }

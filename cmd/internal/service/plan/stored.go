@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"sync"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -52,15 +53,15 @@ func (s *storedJob) found(view *orrerypb.JobView, err error) *orrerypb.JobView {
 // readFailure returns err if it leaves open whether a definition exists, as during an election. Otherwise it returns
 // nil, and the caller may treat the definition as missing.
 func readFailure(err error) error {
-	switch orrery.CodeOf(err) {
-	case orrery.NotFound, orrery.Invalid, orrery.Forbidden: // the write reports a bad name or missing rights
+	switch check.CodeOf(err) {
+	case check.NotFound, check.Invalid, check.Forbidden: // the write reports a bad name or missing rights
 		return nil
 	}
 	return err
 }
 
 // versions yields the versions of the job, latest first. It reads the former versions only when they are asked for.
-func (s *storedJob) versions(yield func(orrery.Job) bool) {
+func (s *storedJob) versions(yield func(job.Job) bool) {
 	view := s.view()
 	if view == nil || !yield(gateway.DefinitionOf(view)) || view.GetState().GetVersion() == 1 {
 		return

@@ -8,11 +8,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -64,7 +64,7 @@ func (l *List) try() error {
 		}
 		one, err := asTried(ch)
 		if err != nil {
-			return refuse(orrery.Invalid, []api.Mistake{j.source.Mistake(j.name, err)})
+			return refuse(check.Invalid, []api.Mistake{j.source.Mistake(j.name, err)})
 		}
 		if size += proto.Size(one); size > gateway.MaxJobsBytes {
 			request.Partial = true
@@ -118,7 +118,7 @@ func (l *List) ask(request *orrerypb.TrialRequest) error {
 		}
 		all = append(all, m)
 	}
-	return refuse(orrery.Code(objections[0].Code), all)
+	return refuse(check.Code(objections[0].Code), all)
 }
 
 // sourceOf returns where the list defines something. The kind of a job is "".

@@ -5,13 +5,14 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // triggerWarnings says which files and messages an edit leaves behind.
-func triggerWarnings(before, after orrery.Job) (all []string) {
-	warn := func(t orrery.Trigger, text string) { all = append(all, fmt.Sprintf("triggers: %s: %s", t, text)) }
-	edit := orrery.EditTriggers(before.Triggers, after.Triggers)
+func triggerWarnings(before, after job.Job) (all []string) {
+	warn := func(t job.Trigger, text string) { all = append(all, fmt.Sprintf("triggers: %s: %s", t, text)) }
+	edit := job.EditTriggers(before.Triggers, after.Triggers)
 	for k, old := range before.Triggers {
 		i := slices.Index(edit.Continues, k)
 		for n, t := range after.Triggers {
@@ -20,16 +21,16 @@ func triggerWarnings(before, after orrery.Job) (all []string) {
 			}
 		}
 		switch {
-		case old.Kind == orrery.TriggerCall:
+		case old.Kind == option.TriggerCall:
 		case i < 0:
 			warn(old, leftBehind(old, after.Triggers, edit))
-		case old.Kind == orrery.TriggerFile:
+		case old.Kind == option.TriggerFile:
 			if !maps.Equal(before.Tags, after.Tags) {
 				warn(old, "the tags change, so files that have not started an execution are left behind on members "+
 					"that no longer match")
 			}
 		case addressOf(old) == addressOf(after.Triggers[i]):
-		case old.Kind == orrery.ExecutorRabbitMQ:
+		case old.Kind == option.ExecutorRabbitMQ:
 			warn(old,
 				"the address changes; if that is another broker, the messages in the former broker are not processed")
 		default:
@@ -42,15 +43,15 @@ func triggerWarnings(before, after orrery.Job) (all []string) {
 }
 
 // leftBehind describes what is lost with a trigger that none of the new ones covers.
-func leftBehind(old orrery.Trigger, after []orrery.Trigger, edit orrery.TriggerEdit) string {
+func leftBehind(old job.Trigger, after []job.Trigger, edit job.TriggerEdit) string {
 	what := "its unread messages"
-	if old.Kind == orrery.TriggerFile {
+	if old.Kind == option.TriggerFile {
 		what = "its files that have not started an execution"
 	}
 	for i, t := range after {
 		switch {
 		case t.Kind != old.Kind || edit.Continues[i] >= 0:
-		case t.Kind == orrery.ExecutorRabbitMQ:
+		case t.Kind == option.ExecutorRabbitMQ:
 			return fmt.Sprintf("is replaced, so %s are left behind", what)
 		case t.MayOverlap(old):
 			return fmt.Sprintf("is replaced, so %s are left behind unless they match %s, which otherwise takes only what arrives from now on", what, t)
@@ -62,6 +63,6 @@ func leftBehind(old orrery.Trigger, after []orrery.Trigger, edit orrery.TriggerE
 }
 
 // addressOf returns where a trigger's broker is, without a password.
-func addressOf(t orrery.Trigger) string {
-	return t.Options["brokerAddress"] + orrery.RedactNamed("url", t.Options["url"])
+func addressOf(t job.Trigger) string {
+	return t.Options["brokerAddress"] + option.RedactNamed("url", t.Options["url"])
 }

@@ -4,12 +4,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 func TestAnEditSaysWhatItsTriggersLeaveBehind(t *testing.T) {
 	// A job is written as triggers separated by commas, each a kind and its options.
-	jobOf := func(text string) (j orrery.Job) {
+	jobOf := func(text string) (j job.Job) {
 		text, tag, _ := strings.Cut(text, " on ")
 		j.Tags = map[string]string{"role": tag}
 		for trigger := range strings.SplitSeq(text, ",") {
@@ -19,7 +19,7 @@ func TestAnEditSaysWhatItsTriggersLeaveBehind(t *testing.T) {
 					name, value, _ := strings.Cut(word, "=")
 					options[name] = value
 				}
-				j.Triggers = append(j.Triggers, orrery.Trigger{Kind: words[0], Options: options})
+				j.Triggers = append(j.Triggers, job.Trigger{Kind: words[0], Options: options})
 			}
 		}
 		return j

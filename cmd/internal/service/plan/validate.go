@@ -9,24 +9,25 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // roster is the members that the jobs of one request are checked against.
 type roster struct {
-	alive        []orrery.Candidate
-	asOrdinary   []orrery.Candidate // the same, as if remote workers took any job
-	disconnected []orrery.Candidate // remote workers
-	failed       []orrery.Candidate // other members that do not answer
+	alive        []placement.Candidate
+	asOrdinary   []placement.Candidate // the same, as if remote workers took any job
+	disconnected []placement.Candidate // remote workers
+	failed       []placement.Candidate // other members that do not answer
 
 	// reported returns the alive members with their users and resources. That may take a request to the leader.
-	reported func() []orrery.Candidate
+	reported func() []placement.Candidate
 }
 
 func rosterOf(c *gateway.Client) roster {
@@ -37,15 +38,17 @@ func rosterOf(c *gateway.Client) roster {
 		asOrdinary:   gateway.AsOrdinary(alive),
 		disconnected: gateway.DisconnectedOf(members),
 		failed:       gateway.WithoutRemote(c.Failed()),
-		reported:     sync.OnceValue(func() []orrery.Candidate { return gateway.CandidatesOf(c.MembersAsReported()) }),
+		reported: sync.OnceValue(
+			func() []placement.Candidate { return gateway.CandidatesOf(c.MembersAsReported()) },
+		),
 	}
 }
 
 // validateJob converts a job and checks it against the cluster. It returns warnings about valid but probably
 // unintended settings, and an error if the job can never work.
 func validateJob(
-	c *gateway.Client, members roster, j *api.Job, cfg orrery.ClusterConfig,
-) (job orrery.Job, warnings []string, err error) {
+	c *gateway.Client, members roster, j *api.Job, cfg job.ClusterConfig,
+) (job job.Job, warnings []string, err error) {
 	job, warnings, err = validateDefinition(c, j, cfg)
 	if err != nil {
 		return job, nil, err
@@ -56,8 +59,8 @@ func validateJob(
 // validateDefinition validates j and converts it to the domain type. Unlike validateJob, it does not check whether the
 // cluster's members can run the job.
 func validateDefinition(
-	c *gateway.Client, j *api.Job, cfg orrery.ClusterConfig,
-) (job orrery.Job, warnings []string, err error) {
+	c *gateway.Client, j *api.Job, cfg job.ClusterConfig,
+) (job job.Job, warnings []string, err error) {
 	job, err = j.ToDomain(cfg)
 	if err != nil {
 		return validateAsEdit(c, j, job, cfg, err)
@@ -74,7 +77,7 @@ func (l *List) acceptsRedacted(j *api.Job) bool {
 }
 
 // validate is validateJob for a job of the list.
-func (l *List) validate(j *api.Job) (orrery.Job, []string, error) {
+func (l *List) validate(j *api.Job) (job.Job, []string, error) {
 	cfg := l.catalog.Config
 	job, warnings, err := validateJob(l.client, l.members, j, cfg)
 	if err == nil || !l.acceptsRedacted(j) {
@@ -84,14 +87,14 @@ func (l *List) validate(j *api.Job) (orrery.Job, []string, error) {
 		return job, nil, err
 	}
 	return checkInCluster(l.client, l.members, j, job, cfg, []string{
-		"apply refuses " + orrery.Redacted + " in place of a secret: edit an export that was made with the role write",
+		"apply refuses " + option.Redacted + " in place of a secret: edit an export that was made with the role write",
 	})
 }
 
 // checkInCluster is the part of validateJob that follows the conversion. It adds to warnings.
 func checkInCluster(
-	c *gateway.Client, members roster, j *api.Job, job orrery.Job, cfg orrery.ClusterConfig, warnings []string,
-) (orrery.Job, []string, error) {
+	c *gateway.Client, members roster, j *api.Job, job job.Job, cfg job.ClusterConfig, warnings []string,
+) (job.Job, []string, error) {
 	offered, err := checkExecutor(members, job.Executor)
 	if err := cmp.Or(cfg.Calendars.Check(job.Days), err); err != nil {
 		return job, nil, err
@@ -111,8 +114,8 @@ func checkInCluster(
 
 // validateAsEdit accepts a rejected job, with a warning, if its stored version has the same invalid values.
 func validateAsEdit(
-	c *gateway.Client, j *api.Job, rejected orrery.Job, cfg orrery.ClusterConfig, rejection error,
-) (job orrery.Job, warnings []string, err error) {
+	c *gateway.Client, j *api.Job, rejected job.Job, cfg job.ClusterConfig, rejection error,
+) (job job.Job, warnings []string, err error) {
 	if _, err := j.ToDomainAsEdit(rejected, cfg); err != nil {
 		return job, nil, rejection // no stored version could make it valid, so none is read
 	}
@@ -127,7 +130,7 @@ func validateAsEdit(
 }
 
 // problemsOf returns all errors of a job that was rejected with err.
-func problemsOf(members roster, j *api.Job, cfg orrery.ClusterConfig, err error) []error {
+func problemsOf(members roster, j *api.Job, cfg job.ClusterConfig, err error) []error {
 	all := j.Problems(cfg)
 	if len(all) == 0 {
 		return []error{err} // only the cluster can detect it
@@ -142,13 +145,13 @@ func problemsOf(members roster, j *api.Job, cfg orrery.ClusterConfig, err error)
 
 // shortfall returns why no alive member matches the job's tags, or "" if one does. checkExecutor covers
 // missing executors, and workerWarnings what remote workers take.
-func shortfall(members roster, job orrery.Job, cfg orrery.ClusterConfig) string {
+func shortfall(members roster, job job.Job, cfg job.ClusterConfig) string {
 	if len(job.Tags) == 0 {
 		return ""
 	}
 	p := job.Placement(cfg)
 	p.Uses = nil // see useWarnings
-	if !slices.ContainsFunc(members.alive, func(m orrery.Candidate) bool {
+	if !slices.ContainsFunc(members.alive, func(m placement.Candidate) bool {
 		return slices.Contains(m.Executors, p.Executor)
 	}) {
 		p.Executor = ""
@@ -165,19 +168,21 @@ func shortfall(members roster, job orrery.Job, cfg orrery.ClusterConfig) string 
 
 // fitWarnings reports what keeps a job from the members that have its tags and its executor: its user, its scope, or what it
 // uses of a member. Other checks report a job that has no such members.
-func fitWarnings(r roster, k gateway.Catalog, job orrery.Job) []string {
+func fitWarnings(r roster, k gateway.Catalog, job job.Job) []string {
 	isConfined := k.Scope(job.Scope()) != nil
 	if job.Elsewhere() || (job.ExecutorConfig["su"] == "" && len(job.Uses) == 0 && !isConfined) {
 		return nil
 	}
 	p := job.Placement(k.Config)
 	p.Uses = nil
-	matching := slices.DeleteFunc(slices.Clone(r.reported()), func(m orrery.Candidate) bool { return !p.Suits(m) })
-	if len(matching) == 0 || slices.ContainsFunc(matching, func(m orrery.Candidate) bool { return m.UsersUnknown }) {
+	matching := slices.DeleteFunc(slices.Clone(r.reported()), func(m placement.Candidate) bool { return !p.Suits(m) })
+	if len(matching) == 0 || slices.ContainsFunc(matching, func(m placement.Candidate) bool { return m.UsersUnknown }) {
 		return nil
 	}
 	p.Uses = maps.Clone(job.Uses)
-	maps.DeleteFunc(p.Uses, func(name string, _ int64) bool { return !orrery.BuiltinResource(name) }) // see useWarnings
+	maps.DeleteFunc(
+		p.Uses, func(name string, _ int64) bool { return !placement.BuiltinResource(name) },
+	) // see useWarnings
 	if isConfined {
 		p.Confinement = k.Confine(&job)
 	}
@@ -206,7 +211,7 @@ func checkExecutor(members roster, name string) (offered bool, err error) {
 		}
 		known = append(known, m.Executors...)
 	}
-	for _, set := range orrery.ExecutorSets() {
+	for _, set := range option.ExecutorSets() {
 		known = append(known, set.Name)
 	}
 	if slices.Contains(known, name) {
@@ -214,22 +219,22 @@ func checkExecutor(members roster, name string) (offered bool, err error) {
 	}
 	slices.Sort(known)
 	known = slices.Compact(known)
-	if near := orrery.Nearest(name, known); near != "" {
-		return false, orrery.Invalidf("executor %q: no member offers it; did you mean %s?", name, near)
+	if near := check.Nearest(name, known); near != "" {
+		return false, check.Invalidf("executor %q: no member offers it; did you mean %s?", name, near)
 	}
-	return false, orrery.Invalidf("executor %q: no member offers it: expected %s", name, strings.Join(known, ", "))
+	return false, check.Invalidf("executor %q: no member offers it: expected %s", name, strings.Join(known, ", "))
 }
 
 // useWarnings reports what a job uses that the cluster lacks.
-func useWarnings(k gateway.Catalog, job orrery.Job) (all []string) {
+func useWarnings(k gateway.Catalog, job job.Job) (all []string) {
 	for _, name := range slices.Sorted(maps.Keys(job.Uses)) {
 		capacity, ofCluster := k.Capacities[name]
-		switch near := orrery.Nearest(name, k.Resources()); {
+		switch near := check.Nearest(name, k.Resources()); {
 		case ofCluster && job.Uses[name] > capacity:
 			all = append(all, fmt.Sprintf("uses.%s: %d is more than its capacity, %d", name, job.Uses[name], capacity))
 		case ofCluster && api.StartsEverywhere(job, k.Config):
 			all = append(all, api.SharedUseWarning(name))
-		case ofCluster || orrery.BuiltinResource(name):
+		case ofCluster || placement.BuiltinResource(name):
 		case near != "":
 			all = append(all, fmt.Sprintf(
 				"uses.%s: no such resource, so the job waits for a member that has it; did you mean %s?",
@@ -244,7 +249,7 @@ func useWarnings(k gateway.Catalog, job orrery.Job) (all []string) {
 
 // missingSecrets warns about secrets that a job refers to but that are not set. They may be set later, but
 // until then its runs fail.
-func missingSecrets(c *gateway.Client, job orrery.Job) (warnings []string) {
+func missingSecrets(c *gateway.Client, job job.Job) (warnings []string) {
 	names := job.SecretNames()
 	if len(names) == 0 {
 		return nil
@@ -308,7 +313,7 @@ func checkReserved(c *gateway.Client, changes []change) error {
 	for _, secret := range secrets {
 		for _, ch := range jobs[secret.GetName()] {
 			if secret.GetAdmin() {
-				invalid = append(invalid, ch.source.Mistake(ch.name, orrery.Invalidf(
+				invalid = append(invalid, ch.source.Mistake(ch.name, check.Invalidf(
 					"secret %q is reserved for jobs written by admins: %s",
 					secret.GetName(), c.Caller().Describe(),
 				)))

@@ -6,10 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -32,7 +31,7 @@ func (l *List) countWaiting() error {
 }
 
 // addWaiting adds what an update or a deletion does to the work that waits for a job. after is its new definition.
-func (e *existingJob) addWaiting(ch *api.Change, after orrery.Job) {
+func (e *existingJob) addWaiting(ch *api.Change, after job.Job) {
 	if ch.Action != api.ActionUpdate && ch.Action != api.ActionDelete {
 		return
 	}
@@ -58,7 +57,7 @@ func (e *existingJob) addWaiting(ch *api.Change, after orrery.Job) {
 }
 
 // warnFollowers says what an update does to the runs and bookings that follow it.
-func warnFollowers(work api.Unstarted, before, after orrery.Job) []string {
+func warnFollowers(work api.Unstarted, before, after job.Job) []string {
 	var warnings []string
 	runs := api.Unstarted{Runs: work.Runs}
 	for _, name := range slices.Sorted(maps.Keys(before.Params)) {
@@ -72,11 +71,11 @@ func warnFollowers(work api.Unstarted, before, after orrery.Job) []string {
 				name, runs))
 		}
 	}
-	if work.Runs > 0 && len(before.Needs) > 0 && jobs.ChangesSources(&before, &after, nil) {
+	if work.Runs > 0 && len(before.Needs) > 0 && job.ChangesSources(&before, &after, nil) {
 		warnings = append(warnings,
 			"needs: is changed, so any of "+runs.String()+" that was started by a chain keeps the former definition")
 	}
-	if work.Runs > 0 && before.FansOut() && !jobs.FansOutOver(&after, before.Each.IsZero()) {
+	if work.Runs > 0 && before.FansOut() && !job.FansOutOver(&after, before.Each.IsZero()) {
 		warnings = append(warnings,
 			"it no longer fans out as before, so any of "+runs.String()+" that is limited to certain items keeps the "+
 				"former definition")
@@ -126,7 +125,7 @@ func (e *existingJob) addUndone(ch *api.Change, scope string) {
 }
 
 // chainWarnings names the parameters that an update removes while a chain is on its way to the job, or has stopped.
-func (l *List) chainWarnings(before, after orrery.Job) (warnings []string) {
+func (l *List) chainWarnings(before, after job.Job) (warnings []string) {
 	for _, name := range slices.Sorted(maps.Keys(before.Params)) {
 		if _, kept := after.Params[name]; kept {
 			continue

@@ -5,16 +5,17 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // workerWarnings reports a job that only remote workers match, if they do not take it or cannot watch its triggers. The
 // job must have its final scope.
-func workerWarnings(r roster, k gateway.Catalog, job orrery.Job) []string {
+func workerWarnings(r roster, k gateway.Catalog, job job.Job) []string {
 	members := r.alive
 	if job.Elsewhere() || !slices.ContainsFunc(members, gateway.IsRemote) {
 		return nil
@@ -59,14 +60,14 @@ func WarnOfNamedTags(c *gateway.Client, token api.Token) {
 
 // takenBy returns the scopes of which a worker takes all jobs, and the other jobs that it takes. After an error, they
 // are those found so far.
-func takenBy(c *gateway.Client, worker orrery.Remote) (scopes, jobs []string, err error) {
+func takenBy(c *gateway.Client, worker placement.Remote) (scopes, jobs []string, err error) {
 	k, err := c.Catalog()
 	if err != nil {
 		return nil, nil, err
 	}
-	takes := func(job orrery.Job) bool { return worker.Takes(k.Placement(&job)) }
+	takes := func(job job.Job) bool { return worker.Takes(k.Placement(&job)) }
 	scopes = slices.DeleteFunc(k.ScopeNames(), func(name string) bool {
-		return !takes(orrery.Job{Metadata: map[string]string{orrery.ScopeKey: name}})
+		return !takes(job.Job{Metadata: map[string]string{job.ScopeKey: name}})
 	})
 	ctx, cancel := context.WithTimeout(c.Context(), tagSearchTime)
 	defer cancel()

@@ -5,9 +5,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -55,7 +55,7 @@ func (ch change) write(c *gateway.Client) (gateway.Written, error) {
 	case ch.action == actionRun:
 		return c.Run(&orrerypb.RunRequest{Name: ch.name})
 	case ch.action == actionRetry && ch.execution == 0: // unless an earlier try of the request has cured it
-		return c.Unless(orrery.Errorf(orrery.Conflict, "job %q has no execution that needs a retry", ch.name)).
+		return c.Unless(check.Errorf(check.Conflict, "job %q has no execution that needs a retry", ch.name)).
 			Repair(&orrerypb.Repair{Job: ch.name})
 	case ch.action == actionRetry:
 		return c.Repair(&orrerypb.Repair{Execution: ch.execution, Intent: uint32(work.Finish)})

@@ -10,11 +10,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/schema"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -105,7 +105,7 @@ func fromJSON[T any](text []byte) T {
 	return must(value, err)
 }
 
-var noSettings orrery.ClusterConfig
+var noSettings job.ClusterConfig
 
 // throughFile writes a definition as YAML and reads it. It returns nil if that is refused.
 func throughFile(value any) *definition.Definition {
@@ -168,7 +168,7 @@ func zeroCases(t *testing.T, kinds ...string) (all []zeroCase) {
 func TestAZeroOfAJobIsAChangeIfItIsStored(t *testing.T) {
 	for _, c := range zeroCases(t, api.KindJob) {
 		with, without := must(c.with.Job.ToDomain(noSettings)), must(c.without.Job.ToDomain(noSettings))
-		for verb, edit := range map[string][2]orrery.Job{"adding": {without, with}, "removing": {with, without}} {
+		for verb, edit := range map[string][2]job.Job{"adding": {without, with}, "removing": {with, without}} {
 			view := &orrerypb.JobView{Record: &orrerypb.JobRecord{Job: wire.FromJob(edit[0]), LegacyKnown: true}}
 			plan := compare(view, edit[1], noSettings, true)
 			if plan.writes() != c.isStored() {

@@ -6,10 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -33,7 +34,7 @@ type Claim struct {
 
 // Offers reports whether a member offers the executor kubernetes, or did when it was last heard.
 func Offers(m api.Member) bool {
-	return slices.Contains(m.Executors, orrery.ExecutorKubernetes) && !jobs.HasKubernetesPlugin(m.Executors)
+	return slices.Contains(m.Executors, option.ExecutorKubernetes) && !job.HasKubernetesPlugin(m.Executors)
 }
 
 // Ask asks members for their [Entries], and returns them in the order of the members. silent has those without a valid
@@ -82,10 +83,10 @@ type Cause struct {
 // Causes returns the claims that are about running attempts of their own members, merged by text, and those with the
 // most slots first. r must have its slots. Whoever may read r may read the result.
 func Causes(r *orrerypb.ExecutionRecord, claims []Claim) (all []*Cause) {
-	running := map[orrery.Fence]int{}
+	running := map[execution.Fence]int{}
 	for i, s := range r.GetSlots() {
 		if a := Running(s); a != nil {
-			running[orrery.Fence(a.GetFence())] = i
+			running[execution.Fence(a.GetFence())] = i
 		}
 	}
 	byText := map[string]*Cause{}
@@ -129,7 +130,7 @@ func (c *Cause) add(slot int, a *orrerypb.AttemptRecord, claim Claim) {
 // Running returns the running attempt of a slot, or nil.
 func Running(s *orrerypb.SlotRecord) *orrerypb.AttemptRecord {
 	all := s.GetAttempts()
-	if orrery.State(s.GetState()) != orrery.StateRunning || len(all) == 0 {
+	if execution.State(s.GetState()) != execution.StateRunning || len(all) == 0 {
 		return nil
 	}
 	return all[len(all)-1]

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -30,8 +30,8 @@ func (a answers) PodWaits(_ context.Context, member string, _ uint64) (r Report,
 
 func TestAReportHasEachCauseOnceAndNoJobPushesOutAnother(t *testing.T) {
 	now := time.Now()
-	wait := func(execution, fence uint64, job, text string, since time.Time) task.Wait {
-		return task.Wait{Execution: execution, Fence: orrery.Fence(fence), Job: job, Text: text, Since: since}
+	wait := func(id, fence uint64, job, text string, since time.Time) task.Wait {
+		return task.Wait{Execution: id, Fence: execution.Fence(fence), Job: job, Text: text, Since: since}
 	}
 	all := waits{wait(1, 1, "list", "quota", now), wait(1, 2, "list", "pull", now), wait(1, 3, "list", "quota", now)}
 	for i := range uint64(2 * maxEntries) {
@@ -54,15 +54,15 @@ func TestAReportHasEachCauseOnceAndNoJobPushesOutAnother(t *testing.T) {
 
 func TestAWorkerIsBelievedOnlyAboutItsOwnRunningAttempts(t *testing.T) {
 	assigned := time.Now().Add(-time.Minute)
-	slot := func(state orrery.State, member string, admission, fence uint64) *orrerypb.SlotRecord {
+	slot := func(state execution.State, member string, admission, fence uint64) *orrerypb.SlotRecord {
 		a := &orrerypb.AttemptRecord{Member: member, Admission: admission, Fence: fence, AssignedNs: assigned.UnixNano()}
 		return &orrerypb.SlotRecord{State: uint32(state), Attempts: []*orrerypb.AttemptRecord{a}}
 	}
 	record := &orrerypb.ExecutionRecord{Slots: []*orrerypb.SlotRecord{
-		slot(orrery.StateRunning, "other", 7, 1),
-		slot(orrery.StateRunning, "w1", 6, 2), // a former holder of the name
-		slot(orrery.StateClosed, "w1", 7, 3),
-		slot(orrery.StateRunning, "w1", 7, 4),
+		slot(execution.StateRunning, "other", 7, 1),
+		slot(execution.StateRunning, "w1", 6, 2), // a former holder of the name
+		slot(execution.StateClosed, "w1", 7, 3),
+		slot(execution.StateRunning, "w1", 7, 4),
 	}}
 	entry := `{"fences":[1,2,3,4,4,5],"waited_ns":9000000000000000000,"text":"a\u001b[2J\nb\ufdd0c\u202e` +
 		strings.Repeat("d", 1000) + `"}`

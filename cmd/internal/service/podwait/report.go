@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // Limits of a report. They hold for any sender, since a remote worker may lie.
@@ -29,11 +29,11 @@ type Source interface {
 
 // Entry is a part of a report: the attempts of one execution that wait for one cause.
 type Entry struct {
-	Execution uint64         `json:"execution"`
-	Job       string         `json:"job"`
-	Fences    []orrery.Fence `json:"fences"`
-	Text      string         `json:"text"`
-	Waited    time.Duration  `json:"waited_ns"` // the longest; not an instant, since clocks differ
+	Execution uint64            `json:"execution"`
+	Job       string            `json:"job"`
+	Fences    []execution.Fence `json:"fences"`
+	Text      string            `json:"text"`
+	Waited    time.Duration     `json:"waited_ns"` // the longest; not an instant, since clocks differ
 }
 
 // Report is a member's answer. It ends at its first nil. As a slice, it would decode any number of entries.

@@ -11,7 +11,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 var update = flag.Bool("update", false, "rewrite the page in testdata")
@@ -49,8 +51,8 @@ const wholeAnswer = `
 
 // A day with every kind of problem, as the API, the SVG and the HTML page show it.
 func TestTheWholeAnswer_golden(t *testing.T) {
-	on := func(tag string, more ...func(*orrery.Job)) func(j *orrery.Job) {
-		return func(j *orrery.Job) {
+	on := func(tag string, more ...func(*job.Job)) func(j *job.Job) {
+		return func(j *job.Job) {
 			j.Tags = map[string]string{tag: "fast"}
 			for _, change := range more {
 				change(j)
@@ -58,15 +60,19 @@ func TestTheWholeAnswer_golden(t *testing.T) {
 		}
 	}
 	r := hours(1, 2, 2,
-		job("first", "0 10 12 * * *", 10*time.Minute, on("disk")),
-		job("second", "0 10 12 * * *", 10*time.Minute, on("disk")),
-		job("cut <short>", "0 */25 * * * *", 2*time.Minute, on("disk")),
-		job(
-			"long", "0 */15 * * * *", 20*time.Minute, on("cpu", func(j *orrery.Job) { j.Overlap = orrery.OverlapSkip }),
+		shellJob("first", "0 10 12 * * *", 10*time.Minute, on("disk")),
+		shellJob("second", "0 10 12 * * *", 10*time.Minute, on("disk")),
+		shellJob("cut <short>", "0 */25 * * * *", 2*time.Minute, on("disk")),
+		shellJob(
+			"long", "0 */15 * * * *", 20*time.Minute, on("cpu", func(j *job.Job) { j.Overlap = job.OverlapSkip }),
 		),
-		job("homeless", "0 30 12 * * *", time.Minute, on("gpu", func(j *orrery.Job) { j.StartDeadline = time.Minute })),
-		job("patient", "0 30 12 * * *", time.Minute, on("gpu")),
-		job("fine", "0 */20 * * * *", time.Minute, on("cpu", func(j *orrery.Job) { j.Executor = orrery.ExecutorHTTP })),
+		shellJob(
+			"homeless", "0 30 12 * * *", time.Minute, on("gpu", func(j *job.Job) { j.StartDeadline = time.Minute }),
+		),
+		shellJob("patient", "0 30 12 * * *", time.Minute, on("gpu")),
+		shellJob(
+			"fine", "0 */20 * * * *", time.Minute, on("cpu", func(j *job.Job) { j.Executor = option.ExecutorHTTP }),
+		),
 	)
 	r.Members[0].Tags = map[string]string{"cpu": "fast"}
 	r.Members[1] = Member{Name: "m2", Slots: 1, Tags: map[string]string{"disk": "fast"}}
@@ -102,9 +108,9 @@ func TestAnswerIsMedianDay(t *testing.T) {
 		1,
 		1,
 		1,
-		job("a", "0 */5 * * * *", time.Minute),
-		job("b", "0 */5 * * * *", time.Minute),
-		job("c", "0 */5 * * * *", time.Minute),
+		shellJob("a", "0 */5 * * * *", time.Minute),
+		shellJob("b", "0 */5 * * * *", time.Minute),
+		shellJob("c", "0 */5 * * * *", time.Minute),
 	)
 	for i := range r.Jobs {
 		r.Jobs[i].TakesMost = 4 * time.Minute
@@ -142,7 +148,7 @@ func TestAnswerIsMedianDay(t *testing.T) {
 		}
 	}
 	r.Jobs[0].Schedule = "never"
-	if _, err := r.RunAll(1, nil); orrery.CodeOf(err) != orrery.Invalid {
+	if _, err := r.RunAll(1, nil); check.CodeOf(err) != check.Invalid {
 		t.Errorf("error %v for a bad schedule", err)
 	}
 }

@@ -4,7 +4,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -16,11 +17,11 @@ func ParseBackfill(text string) (*orrerypb.StartBackfillRequest, error) {
 	rest, count, counted := strings.Cut(rest, " parallel ")
 	names, dates, _ := strings.Cut(rest, " ")
 	first, last, _ := strings.Cut(dates, "..")
-	from, _ := orrery.ParseDate(first)
-	to, _ := orrery.ParseDate(last)
+	from, _ := schedule.ParseDate(first)
+	to, _ := schedule.ParseDate(last)
 	parallel, err := strconv.ParseUint(count, 10, 16)
 	if from == 0 || to == 0 || (counted && err != nil) {
-		return nil, orrery.Invalidf("%q: expected jobs and dates, such as 'import,report 2027-03-01..2027-03-14', then optionally 'parallel 4' and 'latest-first'", text)
+		return nil, check.Invalidf("%q: expected jobs and dates, such as 'import,report 2027-03-01..2027-03-14', then optionally 'parallel 4' and 'latest-first'", text)
 	}
 	return &orrerypb.StartBackfillRequest{
 		Names:       strings.Split(names, ","),
@@ -38,7 +39,7 @@ func (w *world) planBackfills() error {
 		for _, name := range request.GetNames() {
 			job, _ := w.state.InForce(name)
 			if job == nil {
-				return orrery.Invalidf("backfill: there is no job %q", name)
+				return check.Invalidf("backfill: there is no job %q", name)
 			}
 			jobs = append(jobs, job)
 		}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // crowd is a cluster with so many jobs, of which most run daily or hourly and some each minute:
@@ -20,7 +20,7 @@ func crowd(jobs int) Rehearsal {
 	}
 	for i := range jobs {
 		j := Job{
-			Job:   orrery.Job{Name: fmt.Sprintf("job-%d", i), Executor: "shell"},
+			Job:   job.Job{Name: fmt.Sprintf("job-%d", i), Executor: "shell"},
 			Takes: time.Duration(1+chance.IntN(40)) * time.Second,
 		}
 		switch i % 12 {

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -19,7 +19,7 @@ func (w *world) book(j *Job, after time.Time) error {
 		request := &orrerypb.BookRequest{Name: j.Name, Key: strconv.Itoa(i), AtNs: wire.Nanos(at)}
 		book := &orrerypb.Book{Request: request, Base: def.Base(), Date: int32(j.DateAt(w.day.Config, at))}
 		if answer := w.apply(&orrerypb.Command{Body: &orrerypb.Command_Book{Book: book}}); answer.GetCode() != "" {
-			return orrery.Invalidf("job %q: %s", j.Name, answer.GetText())
+			return check.Invalidf("job %q: %s", j.Name, answer.GetText())
 		}
 	}
 	return nil

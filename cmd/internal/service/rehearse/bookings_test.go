@@ -6,14 +6,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-func uses(name string, amount int64) func(*orrery.Job) {
-	return func(j *orrery.Job) { j.Uses = map[string]int64{name: amount} }
+func uses(name string, amount int64) func(*job.Job) {
+	return func(j *job.Job) { j.Uses = map[string]int64{name: amount} }
 }
 
 func TestResourcesAreRehearsed(t *testing.T) {
@@ -34,10 +35,10 @@ func TestResourcesAreRehearsed(t *testing.T) {
 		"of unknown size": {"memory", 1 << 36, "All 3 runs start within 1m."},
 	} {
 		r := hours(2, 1, 8)
-		r.Resources = []orrery.Resource{{Name: "db1", Capacity: 3}}
+		r.Resources = []placement.Resource{{Name: "db1", Capacity: 3}}
 		r.Members[0].Resources = map[string]int64{"gpu": 1}
 		for _, name := range []string{"a", "b", "c"} {
-			r.Jobs = append(r.Jobs, job(name, "0 13 * * *", 10*time.Minute, uses(c.resource, c.amount)))
+			r.Jobs = append(r.Jobs, shellJob(name, "0 13 * * *", 10*time.Minute, uses(c.resource, c.amount)))
 		}
 		report, _ := rehearsed(t, r, 1)
 		if report.Sentence() != c.want || (c.resource == "slots" && report.Members[0].Peak != 8) {
@@ -48,9 +49,9 @@ func TestResourcesAreRehearsed(t *testing.T) {
 
 // Bookings are read page by page, start in order, and need no values.
 func TestBookingsAreRehearsed(t *testing.T) {
-	remind := job("remind", "", 10*time.Minute, func(j *orrery.Job) {
-		j.Params = orrery.Params{"customer": {}}
-		j.Overlap = orrery.OverlapSkip
+	remind := shellJob("remind", "", 10*time.Minute, func(j *job.Job) {
+		j.Params = job.Params{"customer": {}}
+		j.Overlap = job.OverlapSkip
 	})
 	r := hours(2, 1, 8, remind)
 	one := noon.Add(time.Hour)

@@ -8,15 +8,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // A changed rehearsal has the change and everything else; the original is not modified.
 func TestChanges(t *testing.T) {
 	day := func() Rehearsal {
-		return hours(1, 4, 1, job("a", "0 1 * * * *", time.Minute), job("b", "0 2 * * * *", time.Hour))
+		return hours(1, 4, 1, shellJob("a", "0 1 * * * *", time.Minute), shellJob("b", "0 2 * * * *", time.Hour))
 	}
 	r := day()
 	describe := func(r Rehearsal) (text string) {
@@ -29,18 +31,18 @@ func TestChanges(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	needs := orrery.Job{Name: "c", Schedule: "0 4 * * * *", Needs: []orrery.Need{{Job: "d"}}}
+	needs := job.Job{Name: "c", Schedule: "0 4 * * * *", Needs: []job.Need{{Job: "d"}}}
 	for want, got := range map[string]Rehearsal{
 		"a at 1 for 1m0s, b at 3 for 1h0m0s, 4 members": r.Put(
-			job("b", "0 3 * * * *", 0).Job,
+			shellJob("b", "0 3 * * * *", 0).Job,
 		),
 		"a at 1 for 1m0s, b at 2 for 1h0m0s, c at 3 for 0s, 4 members": r.Put(
-			job("c", "0 3 * * * *", 0).Job,
+			shellJob("c", "0 3 * * * *", 0).Job,
 		),
-		"a at 3 for 1m0s, b at 2 for 1h0m0s, d at 5 for 0s, c at 4 for 0s, 4 members": r.PutAll([]orrery.Job{
+		"a at 3 for 1m0s, b at 2 for 1h0m0s, d at 5 for 0s, c at 4 for 0s, 4 members": r.PutAll([]job.Job{
 			needs,
-			job("a", "0 3 * * * *", 0).Job,
-			job("d", "0 5 * * * *", 0).Job,
+			shellJob("a", "0 3 * * * *", 0).Job,
+			shellJob("d", "0 5 * * * *", 0).Job,
 		}),
 		"a at 1 for 1m0s, b at 2 for 1h0m0s, 3 members": fewer,
 	} {
@@ -54,7 +56,7 @@ func TestChanges(t *testing.T) {
 	for member, want := range map[string]string{
 		"n2": `there is no member "n2": did you mean m2?`, "database": `there is no member "database"`,
 	} {
-		if _, err := r.Without(member); err == nil || err.Error() != want || orrery.CodeOf(err) != orrery.Invalid {
+		if _, err := r.Without(member); err == nil || err.Error() != want || check.CodeOf(err) != check.Invalid {
 			t.Errorf("without %s: %v, want %s", member, err, want)
 		}
 	}
@@ -103,27 +105,27 @@ func TestRunsFollowRecentDurations(t *testing.T) {
 			Counts: []byte{100},
 		}
 	}
-	retry := func(j *orrery.Job) { j.Retry = orrery.Retry{Max: 1} }
+	retry := func(j *job.Job) { j.Retry = job.Retry{Max: 1} }
 	for name, c := range map[string]struct {
 		job      Job
 		attempts int
 		minutes  float64 // of all
 	}{
-		"assumed": {job("a", "0 */10 * * * *", time.Minute, retry), 6, 6},
+		"assumed": {shellJob("a", "0 */10 * * * *", time.Minute, retry), 6, 6},
 		"all succeeded": {
-			Job{Job: job("a", "0 */10 * * * *", 0, retry).Job, Succeeded: lately(2 * time.Minute)}, 6, 12,
+			Job{Job: shellJob("a", "0 */10 * * * *", 0, retry).Job, Succeeded: lately(2 * time.Minute)}, 6, 12,
 		},
 		"all failed": {
-			Job{Job: job("a", "0 */10 * * * *", 0, retry).Job, Failed: lately(4 * time.Minute)}, 12, 48,
+			Job{Job: shellJob("a", "0 */10 * * * *", 0, retry).Job, Failed: lately(4 * time.Minute)}, 12, 48,
 		},
 		"a timeout is shorter": {
-			job("a", "0 */10 * * * *", 2*time.Minute, retry, func(j *orrery.Job) { j.Timeout = time.Minute }), 12, 12,
+			shellJob("a", "0 */10 * * * *", 2*time.Minute, retry, func(j *job.Job) { j.Timeout = time.Minute }), 12, 12,
 		},
 		"a timeout is longer": {
-			job("a", "0 */10 * * * *", time.Minute, retry, func(j *orrery.Job) { j.Timeout = 2 * time.Minute }), 6, 6,
+			shellJob("a", "0 */10 * * * *", time.Minute, retry, func(j *job.Job) { j.Timeout = 2 * time.Minute }), 6, 6,
 		},
 		"more than assumed": {
-			Job{Job: job("a", "0 */10 * * * *", 0).Job, Takes: 4 * time.Minute, TakesMost: 4 * time.Minute}, 6, 24,
+			Job{Job: shellJob("a", "0 */10 * * * *", 0).Job, Takes: 4 * time.Minute, TakesMost: 4 * time.Minute}, 6, 24,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -142,13 +144,13 @@ func TestRunsFollowRecentDurations(t *testing.T) {
 // Jobs move as far as needed to find a slot, also considering jobs that other members could run.
 func TestWhichJobsMove(t *testing.T) {
 	const at = "0 13 * * *"
-	movable := func(name string, takes time.Duration, more ...func(*orrery.Job)) Job {
-		j := job(name, at, takes, more...)
+	movable := func(name string, takes time.Duration, more ...func(*job.Job)) Job {
+		j := shellJob(name, at, takes, more...)
 		j.Later = time.Hour
 		return j
 	}
-	onM1 := func(j *orrery.Job) { j.Tags = map[string]string{"disk": "fast"} }
-	call := func(j *orrery.Job) { j.Executor = orrery.ExecutorHTTP }
+	onM1 := func(j *job.Job) { j.Tags = map[string]string{"disk": "fast"} }
+	call := func(j *job.Job) { j.Executor = option.ExecutorHTTP }
 	for name, c := range map[string]struct {
 		slots int
 		jobs  []Job
@@ -157,35 +159,35 @@ func TestWhichJobsMove(t *testing.T) {
 		"slots are free": {1, []Job{movable("a", 10*time.Minute), movable("b", 10*time.Minute)}, nil},
 		"one too many": {
 			1,
-			[]Job{job("a", at, 10*time.Minute), job("b", at, 20*time.Minute), movable("c", time.Minute)},
+			[]Job{shellJob("a", at, 10*time.Minute), shellJob("b", at, 20*time.Minute), movable("c", time.Minute)},
 			map[string]string{"c": "10 13 * * *"},
 		},
 		"beside jobs of one": {
 			1,
-			[]Job{job("a", at, 30*time.Minute, onM1), job("b", at, 10*time.Minute), movable("c", time.Minute)},
+			[]Job{shellJob("a", at, 30*time.Minute, onM1), shellJob("b", at, 10*time.Minute), movable("c", time.Minute)},
 			map[string]string{"c": "10 13 * * *"},
 		},
 		"on one": {
 			1,
-			[]Job{job("a", at, 30*time.Minute, onM1), movable("c", time.Minute, onM1)},
+			[]Job{shellJob("a", at, 30*time.Minute, onM1), movable("c", time.Minute, onM1)},
 			map[string]string{"c": "30 13 * * *"},
 		},
 		"calls need little of a slot": {
 			1,
 			[]Job{
-				job("a", at, 30*time.Minute, onM1),
-				job("b", at, 10*time.Minute, call),
+				shellJob("a", at, 30*time.Minute, onM1),
+				shellJob("b", at, 10*time.Minute, call),
 				movable("c", time.Minute, call),
 			},
 			nil,
 		},
 		"there is no limit": {
-			0, []Job{job("a", at, 30*time.Minute), job("b", at, 30*time.Minute), movable("c", time.Minute)}, nil,
+			0, []Job{shellJob("a", at, 30*time.Minute), shellJob("b", at, 30*time.Minute), movable("c", time.Minute)}, nil,
 		},
 		"a disabled job": {
 			1,
 			[]Job{
-				job("a", at, 30*time.Minute, onM1, func(j *orrery.Job) { j.Disabled = true }),
+				shellJob("a", at, 30*time.Minute, onM1, func(j *job.Job) { j.Disabled = true }),
 				movable("c", time.Minute, onM1),
 			},
 			nil,
@@ -205,12 +207,12 @@ func TestWhichJobsMove(t *testing.T) {
 			}
 		})
 	}
-	r := hours(4, 1, 1, job("a", "never", time.Minute))
-	if _, err := r.Suggest(); orrery.CodeOf(err) != orrery.Invalid {
+	r := hours(4, 1, 1, shellJob("a", "never", time.Minute))
+	if _, err := r.Suggest(); check.CodeOf(err) != check.Invalid {
 		t.Errorf("error %v for a bad schedule", err)
 	}
 	r.Members = nil
-	if _, err := r.Suggest(); orrery.CodeOf(err) != orrery.Invalid {
+	if _, err := r.Suggest(); check.CodeOf(err) != check.Invalid {
 		t.Errorf("error %v without members", err)
 	}
 }

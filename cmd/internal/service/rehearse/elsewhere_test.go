@@ -4,15 +4,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 func TestJobsElsewhereTakeNoSlotAndStartTheirChains(t *testing.T) {
 	r := hours(2, 1, 1,
-		job("backup", "0 13 * * *", 20*time.Minute, func(j *orrery.Job) { j.Executor = orrery.ExecutorElsewhere }),
-		job("here", "0 13 * * *", 10*time.Minute),
-		job("report", "", time.Minute, func(j *orrery.Job) { j.Needs = []orrery.Need{{Job: "backup"}} }))
-	r.Resources = []orrery.Resource{{Name: "db", Capacity: 1}} // so pings must name a revision
+		shellJob("backup", "0 13 * * *", 20*time.Minute, func(j *job.Job) { j.Executor = option.ExecutorElsewhere }),
+		shellJob("here", "0 13 * * *", 10*time.Minute),
+		shellJob("report", "", time.Minute, func(j *job.Job) { j.Needs = []job.Need{{Job: "backup"}} }))
+	r.Resources = []placement.Resource{{Name: "db", Capacity: 1}} // so pings must name a revision
 	var reportStarted time.Time
 	r.Watch = func(run RunResult) {
 		if run.Job == "report" {

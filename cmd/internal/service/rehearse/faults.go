@@ -6,8 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // rollingRestart is the fault that crashes one member after the other.
@@ -28,7 +29,7 @@ func (r Rehearsal) ReadFaults(texts []string) (faults []Fault, err error) {
 	for _, text := range texts {
 		more, err := r.readFault(strings.Fields(text))
 		if err != nil {
-			return nil, orrery.Invalidf("%q: %v", text, err)
+			return nil, check.Invalidf("%q: %v", text, err)
 		}
 		faults = append(faults, more...)
 	}
@@ -37,7 +38,7 @@ func (r Rehearsal) ReadFaults(texts []string) (faults []Fault, err error) {
 
 func (r Rehearsal) readFault(fields []string) (faults []Fault, err error) {
 	if len(fields) < 3 {
-		return nil, orrery.Invalidf(faultExpected)
+		return nil, check.Invalidf(faultExpected)
 	}
 	f := Fault{Kind: FaultKind(fields[1])}
 	f.At, err = r.timeOf(fields[0])
@@ -49,7 +50,7 @@ func (r Rehearsal) readFault(fields []string) (faults []Fault, err error) {
 		f.Kind = Crash
 		f.For = restartDowntime
 	} else if !slices.Contains(faultKinds, f.Kind) {
-		return nil, orrery.Invalidf("%s: expected %s", fields[1], FaultNames())
+		return nil, check.Invalidf("%s: expected %s", fields[1], FaultNames())
 	}
 	rest := fields[3:]
 	if f.Kind == SlowRuns {
@@ -59,19 +60,19 @@ func (r Rehearsal) readFault(fields []string) (faults []Fault, err error) {
 		}
 		f.Times, err = strconv.Atoi(strings.TrimPrefix(times, "x"))
 		if err != nil || f.Times < 2 || f.Times > maxSlowdown {
-			return nil, orrery.Invalidf("slow-runs: expected a factor after the members, such as x3")
+			return nil, check.Invalidf("slow-runs: expected a factor after the members, such as x3")
 		}
 	}
 	if len(rest) > 0 && f.Kind != Join {
 		if len(rest) != 2 || rest[0] != "for" {
-			return nil, orrery.Invalidf(faultExpected)
+			return nil, check.Invalidf(faultExpected)
 		}
-		f.For, err = orrery.ParseDuration(rest[1])
+		f.For, err = schedule.ParseDuration(rest[1])
 		if err != nil || f.For <= 0 {
-			return nil, orrery.Invalidf("for %s: expected a duration such as 30m", rest[1])
+			return nil, check.Invalidf("for %s: expected a duration such as 30m", rest[1])
 		}
 	} else if len(rest) > 0 {
-		return nil, orrery.Invalidf("join: expected nothing after the members")
+		return nil, check.Invalidf("join: expected nothing after the members")
 	}
 	names := strings.Split(fields[2], ",")
 	if fields[2] == "all" {
@@ -83,7 +84,7 @@ func (r Rehearsal) readFault(fields []string) (faults []Fault, err error) {
 	for _, f.Member = range names {
 		known := slices.ContainsFunc(r.Members, func(m Member) bool { return m.Name == f.Member })
 		if !known && (f.Member != "leader" || f.Kind == Join) {
-			return nil, orrery.Invalidf("there is no member %q", f.Member)
+			return nil, check.Invalidf("there is no member %q", f.Member)
 		}
 		faults = append(faults, f)
 		if rolling {
@@ -97,14 +98,14 @@ func (r Rehearsal) readFault(fields []string) (faults []Fault, err error) {
 func (r Rehearsal) timeOf(text string) (at time.Time, err error) {
 	clock, err := time.Parse("15:04", text)
 	if err != nil {
-		return at, orrery.Invalidf("%s: %s", text, faultExpected)
+		return at, check.Invalidf("%s: %s", text, faultExpected)
 	}
 	at = time.Date(r.From.Year(), r.From.Month(), r.From.Day(), clock.Hour(), clock.Minute(), 0, 0, r.From.Location())
 	if at.Before(r.From) {
 		at = at.AddDate(0, 0, 1)
 	}
 	if !at.Before(r.To) {
-		return at, orrery.Invalidf("this time is after the end of the rehearsal")
+		return at, check.Invalidf("this time is after the end of the rehearsal")
 	}
 	return at, nil
 }

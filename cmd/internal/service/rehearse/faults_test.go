@@ -7,7 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // The effects on an hour of runs of a fault of their member or of the leader.
@@ -27,9 +28,9 @@ func TestEffectsOfFaults(t *testing.T) {
 		"12:10 slow-runs m4 x3 for 10m": "3 late, 0 missed, 3 skipped, 0 lost, map[queue_full:3]",
 	} {
 		t.Run(fault, func(t *testing.T) {
-			r := hours(1, 4, 1, job("each", "0 * * * * *", 30*time.Second, func(j *orrery.Job) {
+			r := hours(1, 4, 1, shellJob("each", "0 * * * * *", 30*time.Second, func(j *job.Job) {
 				j.Tags = map[string]string{"disk": "fast"}
-				j.Overlap = orrery.OverlapQueue
+				j.Overlap = job.OverlapQueue
 			}))
 			r.Members[3].Tags = map[string]string{"disk": "fast"}
 			var err error
@@ -50,7 +51,7 @@ func TestEffectsOfFaults(t *testing.T) {
 // A fault that hits a running attempt loses it.
 func TestAFaultDuringARunLosesIt(t *testing.T) {
 	for _, verb := range []string{"power-loss", "partition", "pause"} {
-		r := hours(1, 4, 1, job("each", "50 * * * * *", 55*time.Second, func(j *orrery.Job) {
+		r := hours(1, 4, 1, shellJob("each", "50 * * * * *", 55*time.Second, func(j *job.Job) {
 			j.Tags = map[string]string{"disk": "fast"}
 		}))
 		r.Members[3].Tags = map[string]string{"disk": "fast"}
@@ -69,7 +70,7 @@ func TestAFaultDuringARunLosesIt(t *testing.T) {
 // inspects the world each second.
 func watched(t *testing.T, look func(w *world, at time.Duration), faults ...string) {
 	t.Helper()
-	r := hours(1, 4, 1, job("each", "0 * * * * *", 10*time.Second, func(j *orrery.Job) {
+	r := hours(1, 4, 1, shellJob("each", "0 * * * * *", 10*time.Second, func(j *job.Job) {
 		j.Tags = map[string]string{"disk": "fast"}
 	}))
 	r.Members[3].Tags = map[string]string{"disk": "fast"}
@@ -221,7 +222,7 @@ func TestInvalidFaults(t *testing.T) {
 		"13:00 pause m1":           "this time is after the end of the rehearsal",
 	} {
 		_, err := r.ReadFaults([]string{text})
-		if err == nil || !strings.HasSuffix(err.Error(), want) || orrery.CodeOf(err) != orrery.Invalid {
+		if err == nil || !strings.HasSuffix(err.Error(), want) || check.CodeOf(err) != check.Invalid {
 			t.Errorf("%s: %v, want %s", text, err, want)
 		}
 	}

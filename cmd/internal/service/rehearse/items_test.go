@@ -4,27 +4,27 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 func TestItemsRunBeforeTheNextJob(t *testing.T) {
-	from := orrery.Each{Name: "customer", From: "list"}
+	from := job.Each{Name: "customer", From: "list"}
 	for name, c := range map[string]struct {
-		each            orrery.Each
+		each            job.Each
 		parallel, slots int
 		usual           *orrerypb.UsualItems
 		want            time.Duration
 	}{
 		"a list": {
-			each:     orrery.Each{Name: "x", List: []string{"a", "b", "c", "d", "e"}},
+			each:     job.Each{Name: "x", List: []string{"a", "b", "c", "d", "e"}},
 			parallel: 2,
 			slots:    8,
 			want:     30 * time.Minute,
 		},
-		"a slot left free": {each: orrery.Each{Shards: 12}, slots: 3, want: time.Hour},
-		"few slots":        {each: orrery.Each{Shards: 12}, parallel: 12, slots: 3, want: 40 * time.Minute},
-		"an empty list":    {each: orrery.Each{Name: "x"}, slots: 8},
+		"a slot left free": {each: job.Each{Shards: 12}, slots: 3, want: time.Hour},
+		"few slots":        {each: job.Each{Shards: 12}, parallel: 12, slots: 3, want: 40 * time.Minute},
+		"an empty list":    {each: job.Each{Name: "x"}, slots: 8},
 		"an unknown list":  {each: from, slots: 8, want: 10 * time.Minute},
 		"the latest length": {
 			each:     from,
@@ -35,11 +35,11 @@ func TestItemsRunBeforeTheNextJob(t *testing.T) {
 		},
 	} {
 		r := hours(3, 1, c.slots,
-			job("invoice", "0 13 * * *", 10*time.Minute, func(j *orrery.Job) {
+			shellJob("invoice", "0 13 * * *", 10*time.Minute, func(j *job.Job) {
 				j.Each = c.each
 				j.Parallel.N = c.parallel
 			}),
-			job("close", "", time.Minute, func(j *orrery.Job) { j.Needs = []orrery.Need{{Job: "invoice"}} }))
+			shellJob("close", "", time.Minute, func(j *job.Job) { j.Needs = []job.Need{{Job: "invoice"}} }))
 		r.Jobs[0].Items = c.usual
 		if c.usual != nil {
 			r.Jobs[0].Succeeded = &orrerypb.Spans{First: 77, Counts: []byte{100}} // of whole runs

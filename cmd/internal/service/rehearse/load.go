@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -33,7 +33,7 @@ func Load(c *gateway.Client) (*Stored, error) {
 		s.Day.Pauses = append(s.Day.Pauses, p.Pause)
 	}
 	for _, name := range k.Resources() {
-		s.Day.Resources = append(s.Day.Resources, orrery.Resource{Name: name, Capacity: k.Capacities[name]})
+		s.Day.Resources = append(s.Day.Resources, placement.Resource{Name: name, Capacity: k.Capacities[name]})
 	}
 	for _, name := range k.ScopeNames() {
 		s.Day.SetScope(*k.Scope(name))

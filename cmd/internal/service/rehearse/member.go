@@ -8,9 +8,12 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -20,8 +23,8 @@ type member struct {
 	Member
 	world       *world
 	incarnation uint64
-	actors      map[string]*mailbox       // nil: it has no power
-	processes   map[orrery.Fence]*process // until the agent forgets them
+	actors      map[string]*mailbox          // nil: it has no power
+	processes   map[execution.Fence]*process // until the agent forgets them
 
 	presence  presence
 	held      []envelope // for a paused agent
@@ -40,7 +43,7 @@ type member struct {
 type process struct {
 	run     *orrerypb.RunAttempt
 	started time.Time
-	ended   *orrery.Result // nil: it runs
+	ended   *execution.Result // nil: it runs
 	leased  bool
 	stop    func()
 	parts   int
@@ -52,7 +55,7 @@ func (m *member) boot() {
 	m.actors = make(map[string]*mailbox)
 	m.presence = present
 	if m.processes == nil {
-		m.processes = make(map[orrery.Fence]*process)
+		m.processes = make(map[execution.Fence]*process)
 	}
 	boot := actors.ExecutorBoot{
 		Slots:        m.Slots,
@@ -71,7 +74,7 @@ func (m *member) boot() {
 
 // resources returns what a member has besides slots.
 func (m Member) resources() map[string]int64 {
-	all := map[string]int64{orrery.ResourceCPU: unlimited, orrery.ResourceMemory: unlimited}
+	all := map[string]int64{placement.ResourceCPU: unlimited, placement.ResourceMemory: unlimited}
 	maps.Copy(all, m.Resources)
 	return all
 }
@@ -107,21 +110,21 @@ func (m *member) powerOff() {
 
 // Start and the following methods implement the supervisor.
 func (m *member) Start(order actors.StartProcess) {
-	w, fence := m.world, orrery.Fence(order.Run.GetAttempt().GetFence())
+	w, fence := m.world, execution.Fence(order.Run.GetAttempt().GetFence())
 	result := w.draw(m, order)
 	if w.isRecorded() {
 		result = w.script(order.Run, result)
 	}
 	took := result.Finished.Sub(result.Started)
 	p := &process{run: order.Run, started: w.clock(), leased: order.Leased}
-	job := w.jobs[orrery.UID(order.Run.GetUid())]
-	p.parts = cmp.Or(int(job.Uses[orrery.ResourceSlots])*slotParts, partsOf(order.Run.GetExecutor(), job.Rules))
+	job := w.jobs[job.UID(order.Run.GetUid())]
+	p.parts = cmp.Or(int(job.Uses[placement.ResourceSlots])*slotParts, partsOf(order.Run.GetExecutor(), job.Rules))
 	p.stop = w.after(took, func() { m.end(fence, result) })
 	m.processes[fence] = p
 	m.world.stats.busy(m, p.parts)
 }
 
-func (m *member) end(fence orrery.Fence, result orrery.Result) {
+func (m *member) end(fence execution.Fence, result execution.Result) {
 	p := m.processes[fence]
 	p.ended = &result
 	m.world.stats.busy(m, -p.parts)
@@ -129,10 +132,10 @@ func (m *member) end(fence orrery.Fence, result orrery.Result) {
 }
 
 // End takes effect immediately.
-func (m *member) End(fence orrery.Fence, reason orrery.Reason) {
+func (m *member) End(fence execution.Fence, reason execution.Reason) {
 	if p := m.processes[fence]; p != nil && p.ended == nil {
 		p.stop()
-		m.end(fence, orrery.Result{Reason: reason, Started: p.started, Finished: m.world.clock()})
+		m.end(fence, execution.Result{Reason: reason, Started: p.started, Finished: m.world.clock()})
 	}
 }
 
@@ -147,30 +150,30 @@ func (m *member) SetLease(until time.Duration) {
 	m.stopLease = m.world.after(until-m.world.now, func() {
 		for _, fence := range slices.Sorted(maps.Keys(m.processes)) {
 			if m.processes[fence].leased {
-				m.End(fence, orrery.ReasonCutOff)
+				m.End(fence, execution.ReasonCutOff)
 			}
 		}
 	})
 }
 
-func (m *member) SetLeased(fence orrery.Fence, leased bool) {
+func (m *member) SetLeased(fence execution.Fence, leased bool) {
 	if p := m.processes[fence]; p != nil {
 		p.leased = leased
 	}
 }
 
-func (m *member) Forget(fence orrery.Fence) { delete(m.processes, fence) }
+func (m *member) Forget(fence execution.Fence) { delete(m.processes, fence) }
 
 // Slots as the Dispatcher counts them: a process takes a whole one, an HTTP call or a pod a small part.
-const slotParts = jobs.ProcessCost
+const slotParts = job.ProcessCost
 
-func partsOf(executor string, rules orrery.Rules) int {
-	switch jobs.ExecutorUnder(executor, rules) {
-	case orrery.ExecutorHTTP:
-		return jobs.CallCost
-	case orrery.ExecutorKubernetes:
-		return jobs.PodCost
-	case orrery.ExecutorElsewhere:
+func partsOf(executor string, rules schedule.Rules) int {
+	switch job.ExecutorUnder(executor, rules) {
+	case option.ExecutorHTTP:
+		return job.CallCost
+	case option.ExecutorKubernetes:
+		return job.PodCost
+	case option.ExecutorElsewhere:
 		return 0
 	}
 	return slotParts
@@ -273,15 +276,15 @@ func (m *member) info() actors.Member {
 const coarse = 4 * time.Second
 
 // draw determines the result of a process from the job's recent attempts, or from assumptions.
-func (w *world) draw(m *member, order actors.StartProcess) orrery.Result {
-	j := w.jobs[orrery.UID(order.Run.GetUid())]
+func (w *world) draw(m *member, order actors.StartProcess) execution.Result {
+	j := w.jobs[job.UID(order.Run.GetUid())]
 	at := order.Run.GetAttempt()
 	when := order.Run.GetDueNs()
 	if when == 0 {
 		when = w.now.Nanoseconds() / int64(time.Minute)
 	}
 	chance := mix(w.seed ^ j.key ^ mix(uint64(when)) ^ uint64(at.GetN())<<32 ^ uint64(at.GetSlot())<<40)
-	result := orrery.Result{Started: w.clock(), Succeeded: true}
+	result := execution.Result{Started: w.clock(), Succeeded: true}
 	took := j.Takes + time.Duration(chance%uint64(max(j.TakesMost-j.Takes, 0)+1))
 	if j.known() {
 		succeeded, failed := store.Ran(&orrerypb.JobState{Succeeded: j.Succeeded, Failed: j.Failed})
@@ -290,7 +293,7 @@ func (w *world) draw(m *member, order actors.StartProcess) orrery.Result {
 		if int(chance>>32%uint64(succeeded+failed)) < failed && (!ofItems || at.GetSlot() == 0) {
 			spans = j.Failed
 			result.Succeeded = false
-			result.Reason = orrery.ReasonExit
+			result.Reason = execution.ReasonExit
 			result.ExitCode = 1
 		}
 		took = store.Quantile(spans, int(chance%100)+1)
@@ -308,7 +311,7 @@ func (w *world) draw(m *member, order actors.StartProcess) orrery.Result {
 	if order.Timeout > 0 && took > order.Timeout {
 		took = order.Timeout
 		result.Succeeded = false
-		result.Reason = orrery.ReasonTimeout
+		result.Reason = execution.ReasonTimeout
 	}
 	result.Finished = result.Started.Add(took)
 	return result

@@ -4,8 +4,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -19,12 +22,12 @@ func (r Rehearsal) Define(all []api.Named) (Rehearsal, error) {
 	for _, n := range all {
 		switch n.Kind() {
 		case api.KindPause:
-			pause, err := n.ToPause(r.Config)
+			def, err := n.ToPause(r.Config)
 			if err != nil {
 				return r, err
 			}
-			r.Pauses = append(slices.DeleteFunc(r.Pauses, func(p orrery.Pause) bool { return p.Name == pause.Name }),
-				pause)
+			r.Pauses = append(slices.DeleteFunc(r.Pauses, func(p pause.Pause) bool { return p.Name == def.Name }),
+				def)
 		case api.KindScope:
 			scope, err := n.ToScope()
 			if err != nil {
@@ -37,7 +40,7 @@ func (r Rehearsal) Define(all []api.Named) (Rehearsal, error) {
 				return r, err
 			}
 			r.Resources = append(
-				slices.DeleteFunc(r.Resources, func(o orrery.Resource) bool { return o.Name == resource.Name }),
+				slices.DeleteFunc(r.Resources, func(o placement.Resource) bool { return o.Name == resource.Name }),
 				resource,
 			)
 		}
@@ -59,7 +62,7 @@ func (w *world) defineNamed() error {
 		all = append(all, wire.FromPause(p))
 	}
 	for _, r := range w.day.Resources {
-		all = append(all, wire.FromResource(orrery.Resource{Name: r.Name, Capacity: unlimited}))
+		all = append(all, wire.FromResource(placement.Resource{Name: r.Name, Capacity: unlimited}))
 	}
 	return w.writeNamed(all...)
 }
@@ -76,7 +79,7 @@ func (w *world) writeNamed(all ...*orrerypb.Named) error {
 		}
 		answer := w.apply(command)
 		if answer.GetCode() != "" {
-			return orrery.Invalidf("%s %q: %s", n.GetKind(), n.GetName(), answer.GetText())
+			return check.Invalidf("%s %q: %s", n.GetKind(), n.GetName(), answer.GetText())
 		}
 		if p := n.GetPause(); p.GetResumedNs() != 0 { // which a put does not set
 			resume := &orrerypb.Named{
@@ -94,12 +97,12 @@ func (w *world) writeNamed(all ...*orrerypb.Named) error {
 }
 
 // pauseOf returns the pause that covers a job at a time, if there is one.
-func (w *world) pauseOf(j *orrery.Job, at time.Time) (orrery.PauseWindow, bool) {
+func (w *world) pauseOf(j *job.Job, at time.Time) (pause.Window, bool) {
 	return w.state.Catalog().Pauses().OfJob(j.Name, j.Scope()).At(at)
 }
 
 // heldByPause reports whether a run that is created now was due in a pause.
-func (w *world) heldByPause(j *orrery.Job, due time.Time) (held bool) {
+func (w *world) heldByPause(j *job.Job, due time.Time) (held bool) {
 	if w.clock().Sub(due) >= time.Second { // most are on time, and need no search
 		_, held = w.pauseOf(j, due)
 	}

@@ -7,70 +7,73 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-func waitsFor(name string) func(*orrery.Job) {
-	return func(j *orrery.Job) { j.WaitFor = []orrery.Need{{Job: name}} }
+func waitsFor(name string) func(*job.Job) {
+	return func(j *job.Job) { j.WaitFor = []job.Need{{Job: name}} }
 }
 
-func finishBy(clock string) func(*orrery.Job) { return func(j *orrery.Job) { j.FinishBy = clock } }
+func finishBy(clock string) func(*job.Job) { return func(j *job.Job) { j.FinishBy = clock } }
 
 func TestPausesWaitsAndPromisesAreReported(t *testing.T) {
-	hourly := job("hourly", "0 * * * *", time.Minute)
+	hourly := shellJob("hourly", "0 * * * *", time.Minute)
 	in := func(hours float64) time.Time { return noon.Add(time.Duration(hours * float64(time.Hour))) }
 	for name, c := range map[string]struct {
 		jobs     []Job
-		pause    orrery.Pause
+		pause    pause.Pause
 		backfill string
 		want     string
 		trouble  int
 	}{
 		"skipping is planned": {
 			jobs:  []Job{hourly},
-			pause: orrery.Pause{From: in(0.5), Until: in(2.5), Missed: orrery.MissedSkip},
+			pause: pause.Pause{From: in(0.5), Until: in(2.5), Missed: pause.MissedSkip},
 			want:  "All 4 runs start within 1m. Pauses skip 2 due times.",
 		},
 		"catching up is not late": {
 			jobs:  []Job{hourly},
-			pause: orrery.Pause{From: in(0.5), Until: in(1.5)},
+			pause: pause.Pause{From: in(0.5), Until: in(1.5)},
 			want:  "All 6 runs start within 1m.",
 		},
 		"a resumed pause is over": {
 			jobs:  []Job{hourly},
-			pause: orrery.Pause{From: in(-9), Resumed: in(-8), Missed: orrery.MissedSkip},
+			pause: pause.Pause{From: in(-9), Resumed: in(-8), Missed: pause.MissedSkip},
 			want:  "All 6 runs start within 1m.",
 		},
 		"resumed within the day": {
 			jobs:  []Job{hourly},
-			pause: orrery.Pause{From: in(0.5), Resumed: in(1.5), Missed: orrery.MissedSkip},
+			pause: pause.Pause{From: in(0.5), Resumed: in(1.5), Missed: pause.MissedSkip},
 			want:  "All 5 runs start within 1m. Pauses skip 1 due time.",
 		},
 		"owed from before the day": {
-			jobs:    []Job{job("early", "0 3 * * *", time.Hour), job("next", "40 12 * * *", time.Minute)},
-			pause:   orrery.Pause{From: in(-10), Until: in(0.5)},
+			jobs:    []Job{shellJob("early", "0 3 * * *", time.Hour), shellJob("next", "40 12 * * *", time.Minute)},
+			pause:   pause.Pause{From: in(-10), Until: in(0.5)},
 			trouble: 1,
 			want:    "1 of 1 run starts more than 1m late. All members are full from 12:40 to 13:30.",
 		},
 		"waiting is not late": {
 			jobs: []Job{
-				job("import", "0 13 * * *", time.Hour),
-				job("report", "0 12 * * *", time.Minute, waitsFor("import")),
+				shellJob("import", "0 13 * * *", time.Hour),
+				shellJob("report", "0 12 * * *", time.Minute, waitsFor("import")),
 			},
 			want: "All 2 runs start within 1m.",
 		},
 		"the import ran before the day": {
 			jobs: []Job{
-				job("import", "0 1 * * *", time.Minute),
-				job("report", "0 13 * * *", time.Minute, waitsFor("import"), finishBy("14:00")),
+				shellJob("import", "0 1 * * *", time.Minute),
+				shellJob("report", "0 13 * * *", time.Minute, waitsFor("import"), finishBy("14:00")),
 			},
 			want: "All 1 runs start within 1m.",
 		},
 		"waiting in vain": {
 			jobs: []Job{
-				job("import", "@manually", time.Minute),
-				job("report", "0 13 * * *", time.Minute, waitsFor("import"), func(j *orrery.Job) {
+				shellJob("import", "@manually", time.Minute),
+				shellJob("report", "0 13 * * *", time.Minute, waitsFor("import"), func(j *job.Job) {
 					j.StartDeadline = time.Hour
 				}),
 			},
@@ -78,26 +81,26 @@ func TestPausesWaitsAndPromisesAreReported(t *testing.T) {
 			trouble: 1,
 		},
 		"overdue": {
-			jobs:    []Job{job("report", "0 13 * * *", 2*time.Hour, finishBy("14:00"))},
+			jobs:    []Job{shellJob("report", "0 13 * * *", 2*time.Hour, finishBy("14:00"))},
 			want:    "1 of 1 run misses its finish_by.",
 			trouble: 1,
 		},
 		"a chain in time": {
 			jobs: []Job{
-				job("import", "0 13 * * *", time.Minute),
-				job("report", "", time.Minute, finishBy("13:05"), func(j *orrery.Job) {
-					j.Needs = []orrery.Need{{Job: "import"}}
+				shellJob("import", "0 13 * * *", time.Minute),
+				shellJob("report", "", time.Minute, finishBy("13:05"), func(j *job.Job) {
+					j.Needs = []job.Need{{Job: "import"}}
 				}),
 			},
 			want: "All 2 runs start within 1m.",
 		},
 		"a backfill": {
-			jobs:     []Job{job("daily", "0 17 * * *", 10*time.Minute)},
+			jobs:     []Job{shellJob("daily", "0 17 * * *", 10*time.Minute)},
 			backfill: "daily 2026-02-01..2026-02-06",
 			want:     "All 1 runs start within 1m. The backfill ends at 13:00, after 6 runs.",
 		},
 		"a long backfill": {
-			jobs:     []Job{job("daily", "0 19 * * *", time.Hour)},
+			jobs:     []Job{shellJob("daily", "0 19 * * *", time.Hour)},
 			backfill: "daily 2026-02-01..2026-02-28",
 			want:     "All 0 runs start within 1m. The backfill does not end in this period.",
 		},
@@ -109,7 +112,7 @@ func TestPausesWaitsAndPromisesAreReported(t *testing.T) {
 			}
 			c.pause.Name = "p"
 			if !c.pause.From.IsZero() {
-				r.Pauses = []orrery.Pause{c.pause}
+				r.Pauses = []pause.Pause{c.pause}
 			}
 			if backfill, err := ParseBackfill(c.backfill); err == nil {
 				r.Backfills = append(r.Backfills, backfill)
@@ -123,14 +126,14 @@ func TestPausesWaitsAndPromisesAreReported(t *testing.T) {
 
 // A rehearsal reaches its worker process as JSON, with thin jobs.
 func TestCalendarsAndScopesSurviveJSON(t *testing.T) {
-	off := job("off", "0 * * * *", time.Minute, func(j *orrery.Job) { j.Days.Except = []string{"holidays"} })
-	shop := job("shop", "0 * * * *", time.Minute, func(j *orrery.Job) {
-		j.Metadata = map[string]string{orrery.ScopeKey: "shop", "token": "s3cret"}
+	off := shellJob("off", "0 * * * *", time.Minute, func(j *job.Job) { j.Days.Except = []string{"holidays"} })
+	shop := shellJob("shop", "0 * * * *", time.Minute, func(j *job.Job) {
+		j.Metadata = map[string]string{job.ScopeKey: "shop", "token": "s3cret"}
 	})
 	shop.Job = Thin(shop.Job)
 	r := hours(3, 1, 1, off, shop)
-	r.Config.Calendars = orrery.NewCalendars(orrery.Calendar{Name: "holidays", Dates: []string{"03-03"}})
-	r.Pauses = []orrery.Pause{{Name: "p", Scope: "shop", Until: noon.Add(90 * time.Minute), Missed: orrery.MissedSkip}}
+	r.Config.Calendars = schedule.NewCalendars(schedule.Calendar{Name: "holidays", Dates: []string{"03-03"}})
+	r.Pauses = []pause.Pause{{Name: "p", Scope: "shop", Until: noon.Add(90 * time.Minute), Missed: pause.MissedSkip}}
 	text, err := json.Marshal(r)
 	var sent Rehearsal
 	if err != nil || json.Unmarshal(text, &sent) != nil || strings.Contains(string(text), "s3cret") {
@@ -143,7 +146,7 @@ func TestCalendarsAndScopesSurviveJSON(t *testing.T) {
 
 func TestParseBackfill(t *testing.T) {
 	got, err := ParseBackfill("a,b 2027-03-01..2027-03-14 parallel 4 latest-first")
-	from := int32(orrery.NewDate(2027, time.March, 1))
+	from := int32(schedule.NewDate(2027, time.March, 1))
 	want := &orrerypb.StartBackfillRequest{
 		Names:       []string{"a", "b"},
 		FromDate:    from,
@@ -162,7 +165,7 @@ func TestParseBackfill(t *testing.T) {
 		"a 2027-03-01..2027-03-14 parallel x",
 		"a 2027-03-01..2027-03-14 fast",
 	} {
-		if _, err := ParseBackfill(text); orrery.CodeOf(err) != orrery.Invalid {
+		if _, err := ParseBackfill(text); check.CodeOf(err) != check.Invalid {
 			t.Errorf("%q: %v", text, err)
 		}
 	}

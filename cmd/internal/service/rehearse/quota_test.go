@@ -5,7 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 func TestAQuotaOfRunsIsRehearsed(t *testing.T) {
@@ -21,15 +23,15 @@ func TestAQuotaOfRunsIsRehearsed(t *testing.T) {
 		},
 		"nothing kept for it": {1, 2, "2 of 4 runs start more than 1m late. 2 of them use the quota of scope shop."},
 	} {
-		r := hours(2, 1, c.slots, job("other", "5 13 * * *", time.Minute))
-		r.SetScope(orrery.Scope{
+		r := hours(2, 1, c.slots, shellJob("other", "5 13 * * *", time.Minute))
+		r.SetScope(access.Scope{
 			Name:   "shop",
-			RunAs:  []string{orrery.AnyUser},
-			Quotas: map[orrery.Quota]int64{orrery.QuotaRuns: c.runs, orrery.QuotaJobs: 1},
+			RunAs:  []string{access.AnyUser},
+			Quotas: map[access.Quota]int64{access.QuotaRuns: c.runs, access.QuotaJobs: 1},
 		})
 		for _, name := range []string{"a", "b", "c"} {
-			r.Jobs = append(r.Jobs, job(name, "0 13 * * *", 10*time.Minute, func(j *orrery.Job) {
-				j.Metadata = map[string]string{orrery.ScopeKey: "shop"}
+			r.Jobs = append(r.Jobs, shellJob(name, "0 13 * * *", 10*time.Minute, func(j *job.Job) {
+				j.Metadata = map[string]string{job.ScopeKey: "shop"}
 			}))
 		}
 		if report, _ := rehearsed(t, r, 1); report.Sentence() != c.want {
@@ -40,16 +42,16 @@ func TestAQuotaOfRunsIsRehearsed(t *testing.T) {
 
 // A run that lacks a lock for more than a minute has everything kept for it, unless it lacks its quota too.
 func TestARunBeyondItsQuotaKeepsNoLockFromOthers(t *testing.T) {
-	inShop := func(j *orrery.Job) { j.Metadata = map[string]string{orrery.ScopeKey: "shop"} }
+	inShop := func(j *job.Job) { j.Metadata = map[string]string{job.ScopeKey: "shop"} }
 	r := hours(2, 1, 8,
-		job("long", "0 13 * * *", 30*time.Minute, inShop), job("holder", "0 13 * * *", 5*time.Minute, uses("db", 1)),
-		job("waits", "1 13 * * *", time.Minute, inShop, uses("db", 1)),
-		job("other", "10 13 * * *", time.Minute, uses("db", 1)))
-	r.Resources = []orrery.Resource{{Name: "db", Capacity: 1}}
-	r.SetScope(orrery.Scope{
+		shellJob("long", "0 13 * * *", 30*time.Minute, inShop), shellJob("holder", "0 13 * * *", 5*time.Minute, uses("db", 1)),
+		shellJob("waits", "1 13 * * *", time.Minute, inShop, uses("db", 1)),
+		shellJob("other", "10 13 * * *", time.Minute, uses("db", 1)))
+	r.Resources = []placement.Resource{{Name: "db", Capacity: 1}}
+	r.SetScope(access.Scope{
 		Name:   "shop",
-		RunAs:  []string{orrery.AnyUser},
-		Quotas: map[orrery.Quota]int64{orrery.QuotaRuns: 1},
+		RunAs:  []string{access.AnyUser},
+		Quotas: map[access.Quota]int64{access.QuotaRuns: 1},
 	})
 	if report, _ := rehearsed(t, r, 1); report.Late != 1 {
 		t.Error(report.Sentence())
@@ -58,16 +60,16 @@ func TestARunBeyondItsQuotaKeepsNoLockFromOthers(t *testing.T) {
 
 func TestTheLineForAQuotaOutlivesItsLeader(t *testing.T) {
 	r := hours(2, 3, 4)
-	r.SetScope(orrery.Scope{
+	r.SetScope(access.Scope{
 		Name:   "shop",
-		RunAs:  []string{orrery.AnyUser},
-		Quotas: map[orrery.Quota]int64{orrery.QuotaRuns: 1},
+		RunAs:  []string{access.AnyUser},
+		Quotas: map[access.Quota]int64{access.QuotaRuns: 1},
 	})
 	for _, name := range []string{"a", "b", "c", "d"} {
-		r.Jobs = append(r.Jobs, job(name, "5 12 * * *", 10*time.Minute, func(j *orrery.Job) {
+		r.Jobs = append(r.Jobs, shellJob(name, "5 12 * * *", 10*time.Minute, func(j *job.Job) {
 			// One run on three members.
-			j.Metadata = map[string]string{orrery.ScopeKey: "shop"}
-			j.Targets = orrery.TargetsAll
+			j.Metadata = map[string]string{job.ScopeKey: "shop"}
+			j.Targets = placement.TargetsAll
 		}))
 	}
 	r.Faults = []Fault{{At: noon.Add(10 * time.Minute), Member: "leader", For: time.Minute}}

@@ -3,14 +3,15 @@ package rehearse
 import (
 	"io"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 // Script decides how an attempt on a member ends. It gets the result that was drawn, and must keep its start.
-type Script func(attempt *orrerypb.RunAttempt, drawn orrery.Result) orrery.Result
+type Script func(attempt *orrerypb.RunAttempt, drawn execution.Result) execution.Result
 
 // Record simulates the time from From to To, and writes a snapshot that gives a cluster this past. Unlike
 // [Rehearsal.Run] it keeps the whole definitions and their history, so approvals and parameters apply. Attempts that
@@ -48,7 +49,7 @@ func (r Rehearsal) Record(script Script, to io.Writer) error {
 func (w *world) isRecorded() bool { return w.script != nil }
 
 // configure writes the cluster's settings.
-func (w *world) configure(config orrery.ClusterConfig) {
+func (w *world) configure(config job.ClusterConfig) {
 	set := &orrerypb.SetClusterConfig{Config: wire.FromConfig(config)}
 	w.apply(&orrerypb.Command{Body: &orrerypb.Command_SetClusterConfig{SetClusterConfig: set}})
 }

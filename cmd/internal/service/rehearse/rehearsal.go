@@ -14,10 +14,16 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -25,15 +31,15 @@ import (
 
 // Rehearsal describes the day to simulate.
 type Rehearsal struct {
-	Config    orrery.ClusterConfig // with the calendars
-	Pauses    []orrery.Pause
-	Resources []orrery.Resource
-	Scopes    []orrery.Scope // see [Rehearsal.SetScope]
+	Config    job.ClusterConfig // with the calendars
+	Pauses    []pause.Pause
+	Resources []placement.Resource
+	Scopes    []access.Scope // see [Rehearsal.SetScope]
 	Members   []Member
 	Jobs      []Job                            // in order of creation, which is the order of placement
 	Backfills []*orrerypb.StartBackfillRequest // they start at From
 
-	SharesUsers bool // the scopes do not reserve their users: see [orrery.Scope]
+	SharesUsers bool // the scopes do not reserve their users: see [access.Scope]
 
 	From, To time.Time     // the reported due times are in [From, To)
 	Late     time.Duration // delay after which a run counts as late
@@ -51,7 +57,7 @@ type RunResult struct {
 	Job     string
 	Due     time.Time // for a run that follows another: when that ended
 	Started time.Time // zero: it never started
-	Reason  orrery.Reason
+	Reason  execution.Reason
 }
 
 // Member describes a member.
@@ -67,13 +73,13 @@ type Member struct {
 	// The users that it runs jobs as, comma-separated; with neither this nor Resources, those of all scopes.
 	RunAs string
 
-	Remote orrery.Remote `json:",omitzero"`
-	Load   bool          `json:",omitempty"` // it runs only jobs that are Load, and no report names it
+	Remote placement.Remote `json:",omitzero"`
+	Load   bool             `json:",omitempty"` // it runs only jobs that are Load, and no report names it
 }
 
 // Job is a definition, and how long its attempts take.
 type Job struct {
-	orrery.Job
+	job.Job
 	Created time.Time // anchor of @every, unless the job has its own
 
 	// Recent durations of its attempts. If both are nil, they are assumed: from Takes to
@@ -161,11 +167,11 @@ func (r *Rehearsal) check() error {
 	names := map[string]bool{"leader": true}
 	for _, m := range r.Members {
 		if m.Name == "" || names[m.Name] {
-			return orrery.Invalidf("members: %q: expected unique names other than leader", m.Name)
+			return check.Invalidf("members: %q: expected unique names other than leader", m.Name)
 		}
 		names[m.Name] = true
 		if !m.Remote.IsZero() && (m.Server || len(m.Remote.Tags) == 0) {
-			return orrery.Invalidf("members: %q: remote: expected the tags of its token, on a member that is no server",
+			return check.Invalidf("members: %q: remote: expected the tags of its token, on a member that is no server",
 				m.Name)
 		}
 		if m.Server {
@@ -173,25 +179,25 @@ func (r *Rehearsal) check() error {
 		}
 	}
 	if servers == 0 {
-		return orrery.Invalidf("members: no server: expected at least one with server: true")
+		return check.Invalidf("members: no server: expected at least one with server: true")
 	}
 	r.From = r.From.Truncate(time.Minute)
 	if !r.To.After(r.From) {
-		return orrery.Invalidf("the rehearsal ends before it starts")
+		return check.Invalidf("the rehearsal ends before it starts")
 	}
 	for _, f := range r.Faults {
 		if !names[f.Member] {
-			return orrery.Invalidf("fault: there is no member %q", f.Member)
+			return check.Invalidf("fault: there is no member %q", f.Member)
 		}
 		if f.Kind != "" && !slices.Contains(faultKinds, f.Kind) {
-			return orrery.Invalidf("fault: %q: expected %s", f.Kind, joinKinds(faultKinds))
+			return check.Invalidf("fault: %q: expected %s", f.Kind, joinKinds(faultKinds))
 		}
 	}
 	return nil
 }
 
 // Thin returns a job with only the fields that a rehearsal needs. None of them is secret.
-func Thin(j orrery.Job) orrery.Job {
+func Thin(j job.Job) job.Job {
 	scope, su := j.Scope(), j.ExecutorConfig["su"]
 	j.Description = ""
 	j.DisplayName = ""
@@ -201,20 +207,20 @@ func Thin(j orrery.Job) orrery.Job {
 	j.Processors = nil
 	j.Metadata = nil
 	j.Labels = nil
-	j.Notify = orrery.Notify{}
+	j.Notify = job.Notify{}
 	j.History = 1
 	// Values are taken to fit, people approve at once, and nothing arrives.
-	j.Approval = orrery.Approval{}
+	j.Approval = job.Approval{}
 	j.Params = nil
 	j.Triggers = nil
-	j.Each = orrery.Each{Name: j.Each.Name, From: j.Each.From, Shards: j.Each.Shards + len(j.Each.List)}
+	j.Each = job.Each{Name: j.Each.Name, From: j.Each.From, Shards: j.Each.Shards + len(j.Each.List)}
 	if j.Schedule == "" && len(j.Needs) == 0 {
 		j.Schedule = "@manually"
 	}
 	if scope != "" {
-		j.Metadata = map[string]string{orrery.ScopeKey: scope}
+		j.Metadata = map[string]string{job.ScopeKey: scope}
 	}
-	if su != "" && j.Executor == orrery.ExecutorShell {
+	if su != "" && j.Executor == option.ExecutorShell {
 		j.ExecutorConfig = map[string]string{"su": su}
 	}
 	return j
@@ -255,7 +261,7 @@ func (w *world) define(first time.Time) error {
 	// each job's creation, and catch up with those before the day.
 	w.apply(&orrerypb.Command{
 		Body: &orrerypb.Command_MoveDue{
-			MoveDue: &orrerypb.MoveDue{Zones: orrery.ZoneRelease(), ZoneSet: w.state.Meta().GetZoneSet()},
+			MoveDue: &orrerypb.MoveDue{Zones: schedule.ZoneRelease(), ZoneSet: w.state.Meta().GetZoneSet()},
 		},
 	})
 	waiting, after := make([]int, len(w.day.Jobs)), map[string]time.Time{}
@@ -282,10 +288,10 @@ func (w *world) define(first time.Time) error {
 			}
 			if answer.GetCode() != "" {
 				refused = append(refused, i)
-				reason = orrery.Invalidf("job %q: %s", w.day.Jobs[i].Name, answer.GetText())
+				reason = check.Invalidf("job %q: %s", w.day.Jobs[i].Name, answer.GetText())
 				continue
 			}
-			w.jobs[orrery.UID(answer.GetUid())] = w.stats.job(i)
+			w.jobs[job.UID(answer.GetUid())] = w.stats.job(i)
 		}
 		if len(refused) == len(waiting) {
 			return reason
@@ -302,30 +308,30 @@ func (w *world) define(first time.Time) error {
 
 // errBreaksLoad is the error for a job that the caller may not see, and that the rehearsed state rejects.
 func errBreaksLoad(j *Job) error {
-	return orrery.Invalidf("a job of scope %s depends on what these changes delete or replace",
-		cmp.Or(j.Scope(), orrery.AllScopes))
+	return check.Invalidf("a job of scope %s depends on what these changes delete or replace",
+		cmp.Or(j.Scope(), access.AllScopes))
 }
 
 // put writes a job that is due after a time or, if it is paused then, since the pause began.
 func (w *world) put(j *Job, after time.Time) (*orrerypb.Answer, error) {
-	created, job := cmp.Or(j.Created, w.start), Thin(j.Job)
+	created, def := cmp.Or(j.Created, w.start), Thin(j.Job)
 	if w.isRecorded() {
-		job = j.Job
-	} else if job.Each.From != "" {
-		job.Each = orrery.Each{Shards: max(int(j.Items.GetCount()), 1)}
+		def = j.Job
+	} else if def.Each.From != "" {
+		def.Each = job.Each{Shards: max(int(j.Items.GetCount()), 1)}
 	}
-	if pause, paused := w.pauseOf(&job, after); paused && !pause.From.IsZero() {
+	if pause, paused := w.pauseOf(&def, after); paused && !pause.From.IsZero() {
 		after = pause.From.Add(-1)
 	}
 	if created.After(w.start) { // a later stamp would set the leader's clock
 		created = w.start
-		if job.StartsAt.IsZero() {
-			job.StartsAt = j.Created.Truncate(time.Second) // from where @every counts
+		if def.StartsAt.IsZero() {
+			def.StartsAt = j.Created.Truncate(time.Second) // from where @every counts
 		}
 	}
-	command := &orrerypb.PutJob{Job: wire.FromJob(job)}
+	command := &orrerypb.PutJob{Job: wire.FromJob(def)}
 	if !j.Disabled {
-		schedule, err := orrery.ParseSchedule(job.ScheduleSpec(w.day.Config, created))
+		schedule, err := schedule.Parse(def.ScheduleSpec(w.day.Config, created))
 		if err != nil {
 			return nil, err
 		}
@@ -446,7 +452,7 @@ func (r Rehearsal) RunAll(seeds int, progress func(part float64) bool) (*Answer,
 
 // Put returns the rehearsal with a job added, or replaced if the name exists. The durations of
 // the old job are kept.
-func (r Rehearsal) Put(job orrery.Job) Rehearsal {
+func (r Rehearsal) Put(job job.Job) Rehearsal {
 	r.Jobs = slices.Clone(r.Jobs)
 	i := slices.IndexFunc(r.Jobs, func(j Job) bool { return j.Name == job.Name })
 	if i < 0 {
@@ -459,7 +465,7 @@ func (r Rehearsal) Put(job orrery.Job) Rehearsal {
 
 // PutAll is Put for a list of jobs. New ones are created in the order that a cluster would use: that of
 // the list, but after the jobs that they need.
-func (r Rehearsal) PutAll(jobs []orrery.Job) Rehearsal {
+func (r Rehearsal) PutAll(jobs []job.Job) Rehearsal {
 	needs, index := make(map[string][]string, len(jobs)), make(map[string]int, len(r.Jobs))
 	for _, job := range jobs {
 		needs[job.Name] = nil
@@ -471,8 +477,8 @@ func (r Rehearsal) PutAll(jobs []orrery.Job) Rehearsal {
 	for i, job := range r.Jobs {
 		index[job.Name] = i
 	}
-	depths := orrery.Depths(needs)
-	for _, job := range slices.SortedStableFunc(slices.Values(jobs), func(a, b orrery.Job) int {
+	depths := job.Depths(needs)
+	for _, job := range slices.SortedStableFunc(slices.Values(jobs), func(a, b job.Job) int {
 		return depths[a.Name] - depths[b.Name]
 	}) {
 		if i, ok := index[job.Name]; ok {
@@ -493,14 +499,14 @@ func (r Rehearsal) Without(member string) (Rehearsal, error) {
 		for i, m := range r.Members {
 			names[i] = m.Name
 		}
-		if near := orrery.Nearest(member, names); near != "" {
-			return r, orrery.Invalidf("there is no member %q: did you mean %s?", member, near)
+		if near := check.Nearest(member, names); near != "" {
+			return r, check.Invalidf("there is no member %q: did you mean %s?", member, near)
 		}
-		return r, orrery.Invalidf("there is no member %q", member)
+		return r, check.Invalidf("there is no member %q", member)
 	}
 	r.Members = slices.Delete(slices.Clone(r.Members), i, i+1)
 	if !slices.ContainsFunc(r.Members, func(m Member) bool { return m.Server }) {
-		return r, orrery.Invalidf("%s is the last server: at least one must remain", member)
+		return r, check.Invalidf("%s is the last server: at least one must remain", member)
 	}
 	return r, nil
 }
@@ -536,11 +542,11 @@ func offsetChanges(from, to time.Time) bool {
 
 // replacing returns a job from a file as it would be after replacing the stored job: with the inherited Legacy, Rules
 // and Former fields, which preserve the semantics of earlier releases.
-func replacing(job, stored orrery.Job) orrery.Job {
-	job.Legacy = job.Legacy || jobs.InheritsLegacy(job, stored)
-	job.Rules = jobs.InheritedRules(job, slices.Values([]orrery.Job{stored}), 0)
-	if job.Rules == stored.Rules {
-		job.Former = stored.Former
+func replacing(j, stored job.Job) job.Job {
+	j.Legacy = j.Legacy || job.InheritsLegacy(j, stored)
+	j.Rules = job.InheritedRules(j, slices.Values([]job.Job{stored}), 0)
+	if j.Rules == stored.Rules {
+		j.Former = stored.Former
 	}
-	return job
+	return j
 }

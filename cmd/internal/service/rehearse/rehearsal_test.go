@@ -10,7 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 var noon = time.Date(2026, time.March, 3, 12, 0, 0, 0, time.UTC)
@@ -25,8 +29,8 @@ func hours(n, members, slots int, jobs ...Job) Rehearsal {
 	return r
 }
 
-func job(name, schedule string, takes time.Duration, more ...func(*orrery.Job)) Job {
-	j := Job{Job: orrery.Job{Name: name, Schedule: schedule, Executor: orrery.ExecutorShell}, Takes: takes}
+func shellJob(name, schedule string, takes time.Duration, more ...func(*job.Job)) Job {
+	j := Job{Job: job.Job{Name: name, Schedule: schedule, Executor: option.ExecutorShell}, Takes: takes}
 	for _, change := range more {
 		change(&j.Job)
 	}
@@ -48,8 +52,8 @@ func rehearsed(t *testing.T, r Rehearsal, seed uint64) (*Report, []RunResult) {
 // Three jobs that take ten minutes share a slot: each waits for the ones before it.
 func TestWaitingForSlotIsLate(t *testing.T) {
 	r := hours(2, 1, 1,
-		job("a", "0 0,30 13 * * *", 10*time.Minute), job("b", "0 0,30 13 * * *", 10*time.Minute),
-		job("c", "0 0,30 13 * * *", 10*time.Minute))
+		shellJob("a", "0 0,30 13 * * *", 10*time.Minute), shellJob("b", "0 0,30 13 * * *", 10*time.Minute),
+		shellJob("c", "0 0,30 13 * * *", 10*time.Minute))
 	report, fates := rehearsed(t, r, 1)
 	want := map[string]time.Duration{"a": 0, "b": 10 * time.Minute, "c": 20 * time.Minute}
 	for _, f := range fates {
@@ -71,7 +75,7 @@ func TestWaitingForSlotIsLate(t *testing.T) {
 
 // Due times before the day are not caught up, and take no slots.
 func TestNothingFromBeforeTheDayIsCaughtUp(t *testing.T) {
-	past, now := job("past", "0 0 3 * * *", time.Hour), job("now", "0 */10 * * * *", time.Second)
+	past, now := shellJob("past", "0 0 3 * * *", time.Hour), shellJob("now", "0 */10 * * * *", time.Second)
 	past.Created = noon.AddDate(0, -1, 0)
 	now.Created = noon.AddDate(0, -1, 0)
 	for _, zone := range []string{"", "Asia/Tokyo"} {
@@ -87,7 +91,9 @@ func TestNothingFromBeforeTheDayIsCaughtUp(t *testing.T) {
 
 // A job that never starts has the worst gap, although no start ends it.
 func TestStarvedJobIsNamed(t *testing.T) {
-	r := hours(2, 1, 1, job("hog", "0 0 12 * * *", 3*time.Hour), job("starved", "0 */10 * * * *", time.Second))
+	r := hours(
+		2, 1, 1, shellJob("hog", "0 0 12 * * *", 3*time.Hour), shellJob("starved", "0 */10 * * * *", time.Second),
+	)
 	report, _ := rehearsed(t, r, 1)
 	if sentence := report.Sentence(); !strings.Contains(sentence, "starved, due every 10m, does not start for 2h10m.") {
 		t.Errorf("sentence: %s", sentence)
@@ -96,9 +102,9 @@ func TestStarvedJobIsNamed(t *testing.T) {
 
 // Of those that wait, the one with the highest priority is next, whenever its job was created.
 func TestPriorityOrder(t *testing.T) {
-	r := hours(2, 1, 1, job("a", "0 0 13 * * *", 10*time.Minute), job("b", "0 0 13 * * *", 10*time.Minute),
-		job("urgent", "0 5 13 * * *", time.Minute, func(j *orrery.Job) { j.Priority = 10 }),
-		job("first", "0 0 13 * * *", 10*time.Minute, func(j *orrery.Job) { j.Priority = 20 }))
+	r := hours(2, 1, 1, shellJob("a", "0 0 13 * * *", 10*time.Minute), shellJob("b", "0 0 13 * * *", 10*time.Minute),
+		shellJob("urgent", "0 5 13 * * *", time.Minute, func(j *job.Job) { j.Priority = 10 }),
+		shellJob("first", "0 0 13 * * *", 10*time.Minute, func(j *job.Job) { j.Priority = 20 }))
 	_, fates := rehearsed(t, r, 1)
 	var order []string
 	for _, f := range fates {
@@ -111,8 +117,8 @@ func TestPriorityOrder(t *testing.T) {
 
 func TestWhyRunsDoNotStart(t *testing.T) {
 	r := hours(1, 1, 4,
-		job("long", "0 */10 * * * *", 15*time.Minute, func(j *orrery.Job) { j.Overlap = orrery.OverlapSkip }),
-		job("nowhere", "0 30 12 * * *", time.Minute, func(j *orrery.Job) {
+		shellJob("long", "0 */10 * * * *", 15*time.Minute, func(j *job.Job) { j.Overlap = job.OverlapSkip }),
+		shellJob("nowhere", "0 30 12 * * *", time.Minute, func(j *job.Job) {
 			j.Tags = map[string]string{"disk": "fast"}
 			j.StartDeadline = time.Minute
 		}))
@@ -132,13 +138,13 @@ func TestWhyRunsDoNotStart(t *testing.T) {
 
 // Members are named by the tags of their jobs, unless all have them.
 func TestMembersAreNamedByTheirTags(t *testing.T) {
-	on := func(tags map[string]string) func(j *orrery.Job) { return func(j *orrery.Job) { j.Tags = tags } }
+	on := func(tags map[string]string) func(j *job.Job) { return func(j *job.Job) { j.Tags = tags } }
 	r := hours(
 		1,
 		2,
 		1,
-		job("a", "0 * * * * *", time.Second, on(map[string]string{"zone": "a"})),
-		job("b", "0 * * * * *", time.Second, on(map[string]string{"zone": "a", "disk": "fast:1"})),
+		shellJob("a", "0 * * * * *", time.Second, on(map[string]string{"zone": "a"})),
+		shellJob("b", "0 * * * * *", time.Second, on(map[string]string{"zone": "a", "disk": "fast:1"})),
 	)
 	r.Members[0].Tags = map[string]string{"zone": "a", "disk": "fast"}
 	r.Members[1].Tags = map[string]string{"zone": "a"}
@@ -153,11 +159,11 @@ func TestMembersAreNamedByTheirTags(t *testing.T) {
 // A job that waits for its own earlier run does not make members full, and two that share a slot for a
 // minute are not worth a sentence.
 func TestWhenMembersAreFull(t *testing.T) {
-	queue := job("a", "0 * * * * *", 150*time.Second, func(j *orrery.Job) {
-		j.Overlap = orrery.OverlapQueue
+	queue := shellJob("a", "0 * * * * *", 150*time.Second, func(j *job.Job) {
+		j.Overlap = job.OverlapQueue
 		j.QueueLimit = 5
 	})
-	pair := []Job{job("a", "0 */5 * * * *", 30*time.Second), job("b", "0 */5 * * * *", 30*time.Second)}
+	pair := []Job{shellJob("a", "0 */5 * * * *", 30*time.Second), shellJob("b", "0 */5 * * * *", 30*time.Second)}
 	for want, r := range map[string]Rehearsal{
 		"": hours(2, 1, 8, queue),
 		" All members are full 10 % of the time.": hours(2, 1, 1, pair...),
@@ -173,7 +179,7 @@ func TestWhenMembersAreFull(t *testing.T) {
 // For a job created after the rehearsal starts, the leader must not take its creation time as the
 // current time.
 func TestJobCreatedDuringTheDay(t *testing.T) {
-	r := hours(1, 1, 4, job("cron", "0 */10 * * * *", time.Second), job("every", "@every 10m", time.Second))
+	r := hours(1, 1, 4, shellJob("cron", "0 */10 * * * *", time.Second), shellJob("every", "@every 10m", time.Second))
 	for i := range r.Jobs {
 		r.Jobs[i].Created = noon.Add(25 * time.Minute)
 	}
@@ -192,16 +198,16 @@ func TestJobCreatedDuringTheDay(t *testing.T) {
 // A run that waits for a member that does not exist counts as a problem, although its wait never ends.
 func TestStillWaitingAtTheEnd(t *testing.T) {
 	const once = "0 30 12 * * *"
-	lacks := func(tag string) func(j *orrery.Job) {
-		return func(j *orrery.Job) { j.Tags = map[string]string{tag: "fast"} }
+	lacks := func(tag string) func(j *job.Job) {
+		return func(j *job.Job) { j.Tags = map[string]string{tag: "fast"} }
 	}
 	r := hours(
 		1,
 		1,
 		4,
-		job("nowhere", once, time.Minute, lacks("disk")),
-		job("fine", "0 * * * * *", time.Second),
-		job("long", "0 0 12 * * *", 5*time.Hour),
+		shellJob("nowhere", once, time.Minute, lacks("disk")),
+		shellJob("fine", "0 * * * * *", time.Second),
+		shellJob("long", "0 0 12 * * *", 5*time.Hour),
 	)
 	report, _ := rehearsed(t, r, 1)
 	const want = "1 of 62 runs is still waiting at the end. There is no member with disk=fast."
@@ -211,7 +217,7 @@ func TestStillWaitingAtTheEnd(t *testing.T) {
 			report.Trouble(), report.Jobs[0], sentence)
 	}
 	for _, tag := range []string{"disk", "gpu", "net", "tape", "wifi"} {
-		r.Jobs = append(r.Jobs, job("without "+tag, once, time.Minute, lacks(tag)))
+		r.Jobs = append(r.Jobs, shellJob("without "+tag, once, time.Minute, lacks(tag)))
 	}
 	report, _ = rehearsed(t, r, 1)
 	const more = "6 of 67 runs are still waiting at the end. There is no member with disk=fast or gpu=fast or net=fast or others."
@@ -223,7 +229,7 @@ func TestStillWaitingAtTheEnd(t *testing.T) {
 // A leader that loses power loses its running jobs; the next one continues.
 func TestLeaderPowerLoss(t *testing.T) {
 	r := hours(
-		1, 3, 0, job("each", "0 * * * * *", 50*time.Second, func(j *orrery.Job) { j.Targets = orrery.TargetsAll }),
+		1, 3, 0, shellJob("each", "0 * * * * *", 50*time.Second, func(j *job.Job) { j.Targets = placement.TargetsAll }),
 	)
 	r.Faults = []Fault{{At: noon.Add(10*time.Minute + 10*time.Second), Member: "leader", For: 5 * time.Minute}}
 	report, fates := rehearsed(t, r, 1)
@@ -238,7 +244,7 @@ func TestLeaderPowerLoss(t *testing.T) {
 
 // While no server has power, no due time is decided, but each gets a result later.
 func TestHourWithoutServers(t *testing.T) {
-	r := hours(2, 1, 0, job("each", "0 */5 * * * *", time.Second))
+	r := hours(2, 1, 0, shellJob("each", "0 */5 * * * *", time.Second))
 	r.Faults = []Fault{{At: noon.Add(31 * time.Minute), Member: "m1", For: 30 * time.Minute}}
 	report, fates := rehearsed(t, r, 1)
 	due := map[time.Time]bool{}
@@ -260,8 +266,8 @@ func drawn(seed uint64) Rehearsal {
 		schedule := []string{"0 * * * * *", "0 */5 * * * *", "30 */7 * * * *", "0 15 * * * *"}[chance.IntN(4)]
 		r.Jobs = append(
 			r.Jobs,
-			job(fmt.Sprintf("j%d", i), schedule, time.Duration(5+chance.IntN(200))*time.Second, func(j *orrery.Job) {
-				j.Overlap = orrery.Overlap(chance.IntN(3))
+			shellJob(fmt.Sprintf("j%d", i), schedule, time.Duration(5+chance.IntN(200))*time.Second, func(j *job.Job) {
+				j.Overlap = job.Overlap(chance.IntN(3))
 				j.StartDeadline = time.Duration(chance.IntN(2)*chance.IntN(300)) * time.Second
 			}),
 		)
@@ -292,7 +298,7 @@ func TestEachDueTimeHasOneResult(t *testing.T) {
 			due[f.Job+f.Due.String()]++
 		}
 		for i := range r.Jobs {
-			schedule, err := orrery.ParseSchedule(r.Jobs[i].ScheduleSpec(orrery.ClusterConfig{}, noon))
+			schedule, err := schedule.Parse(r.Jobs[i].ScheduleSpec(job.ClusterConfig{}, noon))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -346,14 +352,14 @@ func TestInvalidRehearsals(t *testing.T) {
 		},
 		"no time":        {func(r *Rehearsal) { r.To = r.From }, "the rehearsal ends before it starts"},
 		"unknown member": {func(r *Rehearsal) { r.Faults = []Fault{{Member: "m7"}} }, `fault: there is no member "m7"`},
-		"a missing job":  {func(r *Rehearsal) { r.Jobs[0].Needs = []orrery.Need{{Job: "b"}} }, ""},
+		"a missing job":  {func(r *Rehearsal) { r.Jobs[0].Needs = []job.Need{{Job: "b"}} }, ""},
 		"a bad schedule": {func(r *Rehearsal) { r.Jobs[0].Schedule = "0 61 * * * *" }, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := hours(1, 1, 1, job("a", "0 * * * * *", time.Second))
+			r := hours(1, 1, 1, shellJob("a", "0 * * * * *", time.Second))
 			test.change(&r)
 			_, err := r.Run(1, nil)
-			if err == nil || orrery.CodeOf(err) != orrery.Invalid || (test.want != "" && err.Error() != test.want) {
+			if err == nil || check.CodeOf(err) != check.Invalid || (test.want != "" && err.Error() != test.want) {
 				t.Errorf("error %v, want %q", err, test.want)
 			}
 		})
@@ -362,7 +368,7 @@ func TestInvalidRehearsals(t *testing.T) {
 
 // A stopped rehearsal reports the part that was simulated.
 func TestStoppedRehearsal(t *testing.T) {
-	r := hours(24, 1, 0, job("a", "0 * * * * *", time.Second))
+	r := hours(24, 1, 0, shellJob("a", "0 * * * * *", time.Second))
 	reports := 0
 	report, err := r.Run(1, func(part float64) bool { reports++; return part < 0.5 })
 	if err != nil || reports > 200 || report.Runs < 600 ||
@@ -408,9 +414,9 @@ func TestSuggestionsSpreadLoad(t *testing.T) {
 		4,
 		1,
 		1,
-		job("a", "0 13 * * *", 10*time.Minute),
-		job("b", "0 13 * * *", 10*time.Minute),
-		job("c", "0 13 * * *", 10*time.Minute),
+		shellJob("a", "0 13 * * *", 10*time.Minute),
+		shellJob("b", "0 13 * * *", 10*time.Minute),
+		shellJob("c", "0 13 * * *", 10*time.Minute),
 	)
 	r.Jobs[1].Later, r.Jobs[2].Later = time.Hour, time.Hour
 	schedules, err := r.Suggest()
@@ -433,7 +439,7 @@ func TestSuggestionsSpreadLoad(t *testing.T) {
 }
 
 func TestNextClockChange(t *testing.T) {
-	berlin, err := orrery.LoadZone("Europe/Berlin")
+	berlin, err := schedule.LoadZone("Europe/Berlin")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,27 +5,29 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // SetScope adds or replaces a scope. It keeps only where, as whom and how many at a time the jobs run: receivers may be
 // secret, and other quotas would refuse what the scope has.
-func (r *Rehearsal) SetScope(s orrery.Scope) {
-	if s.Name == orrery.AllScopes {
+func (r *Rehearsal) SetScope(s access.Scope) {
+	if s.Name == access.AllScopes {
 		return
 	}
-	kept := orrery.Scope{Name: s.Name, Members: s.Members, RunAs: s.RunAs}
-	if runs, ok := s.Quota(orrery.QuotaRuns); ok {
-		kept.Quotas = map[orrery.Quota]int64{orrery.QuotaRuns: runs}
+	kept := access.Scope{Name: s.Name, Members: s.Members, RunAs: s.RunAs}
+	if runs, ok := s.Quota(access.QuotaRuns); ok {
+		kept.Quotas = map[access.Quota]int64{access.QuotaRuns: runs}
 	}
-	r.Scopes = append(slices.DeleteFunc(slices.Clone(r.Scopes), func(o orrery.Scope) bool { return o.Name == s.Name }),
+	r.Scopes = append(slices.DeleteFunc(slices.Clone(r.Scopes), func(o access.Scope) bool { return o.Name == s.Name }),
 		kept)
 }
 
 // limitsRuns reports whether a scope has a quota of runs.
 func (r *Rehearsal) limitsRuns(scope string) bool {
-	return slices.ContainsFunc(r.Scopes, func(s orrery.Scope) bool {
-		_, ok := s.Quota(orrery.QuotaRuns)
+	return slices.ContainsFunc(r.Scopes, func(s access.Scope) bool {
+		_, ok := s.Quota(access.QuotaRuns)
 		return ok && s.Name == scope
 	})
 }
@@ -47,11 +49,11 @@ func (r *Rehearsal) runAs(m Member) string {
 
 // whereRuns returns the test of whether a member could run a job if it were idle, and the same as tags, to name such
 // members by. The executor, the resources and being remote are among these only if they rule a member out.
-func (r *Rehearsal) whereRuns(j *orrery.Job) (matches func(Member) bool, tags map[string]string) {
+func (r *Rehearsal) whereRuns(j *job.Job) (matches func(Member) bool, tags map[string]string) {
 	p := j.Placement(r.Config)
 	tags = map[string]string{}
 	maps.Copy(tags, p.Tags)
-	if i := slices.IndexFunc(r.Scopes, func(s orrery.Scope) bool { return s.Name == j.Scope() }); i >= 0 {
+	if i := slices.IndexFunc(r.Scopes, func(s access.Scope) bool { return s.Name == j.Scope() }); i >= 0 {
 		p.Confinement = r.Scopes[i].Confine(j)
 		maps.Copy(tags, p.Confinement.Members)
 		if p.Confinement.User != "" {
@@ -81,12 +83,12 @@ func (r *Rehearsal) whereRuns(j *orrery.Job) (matches func(Member) bool, tags ma
 			tags["executor"] = p.Executor
 		}
 		for name, amount := range p.Uses {
-			if !(orrery.Placement{Uses: map[string]int64{name: amount}}).Suits(orrery.Candidate{
+			if !(placement.Placement{Uses: map[string]int64{name: amount}}).Suits(placement.Candidate{
 				Slots: m.Slots,
 				Has:   m.resources(),
 			}) &&
 				p.Matches(m.Tags) {
-				tags[name] = orrery.FormatAmount(name, amount)
+				tags[name] = placement.FormatAmount(name, amount)
 			}
 		}
 	}
@@ -94,17 +96,17 @@ func (r *Rehearsal) whereRuns(j *orrery.Job) (matches func(Member) bool, tags ma
 }
 
 // confining returns the scopes as the rehearsed state has them.
-func (r *Rehearsal) confining() orrery.Scopes {
+func (r *Rehearsal) confining() access.Scopes {
 	all := slices.Clone(r.Scopes)
 	for i := range all {
 		all[i].ReservesUsers = !r.SharesUsers
 	}
-	return orrery.NewScopes(all)
+	return access.NewScopes(all)
 }
 
 // candidate returns a member as the leader sees it while it is idle.
-func (r *Rehearsal) candidate(m Member) orrery.Candidate {
-	return orrery.Candidate{
+func (r *Rehearsal) candidate(m Member) placement.Candidate {
+	return placement.Candidate{
 		Tags:      m.Tags,
 		Slots:     m.Slots,
 		Executors: m.Executors,
@@ -116,5 +118,5 @@ func (r *Rehearsal) candidate(m Member) orrery.Candidate {
 
 // hasResource reports whether a resource is one of the cluster, not of each member.
 func (r *Rehearsal) hasResource(name string) bool {
-	return slices.ContainsFunc(r.Resources, func(shared orrery.Resource) bool { return shared.Name == name })
+	return slices.ContainsFunc(r.Resources, func(shared placement.Resource) bool { return shared.Name == name })
 }

@@ -6,7 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 func TestAScopeConfinesRehearsedJobs(t *testing.T) {
@@ -15,15 +17,17 @@ func TestAScopeConfinesRehearsedJobs(t *testing.T) {
 		{"www, batch", "batch", "Members with run-as=batch, team=shop are full"},
 		{"www", "batch", "There is no member with run-as=batch, team=shop."},
 	} {
-		inShop := func(j *orrery.Job) {
-			j.Metadata = map[string]string{orrery.ScopeKey: "shop"}
+		inShop := func(j *job.Job) {
+			j.Metadata = map[string]string{job.ScopeKey: "shop"}
 			j.ExecutorConfig = map[string]string{"su": test.su}
 		}
 		r := hours(
-			2, 3, 1, job("a", "0 13 * * *", 10*time.Minute, inShop), job("b", "0 13 * * *", 10*time.Minute, inShop),
+			2,
+			3, 1, shellJob("a", "0 13 * * *", 10*time.Minute, inShop),
+			shellJob("b", "0 13 * * *", 10*time.Minute, inShop),
 		)
 		r.Members[1].Tags, r.Members[1].RunAs = map[string]string{"team": "shop"}, test.runAs
-		r.SetScope(orrery.Scope{Name: "shop", Members: r.Members[1].Tags, RunAs: []string{"www", "batch"}})
+		r.SetScope(access.Scope{Name: "shop", Members: r.Members[1].Tags, RunAs: []string{"www", "batch"}})
 		report, err := r.Run(1, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -41,15 +45,15 @@ func TestAScopeConfinesRehearsedJobs(t *testing.T) {
 
 // A job that no member can run waits all day beside free slots. That is not for lack of slots.
 func TestWhatMembersLackIsNamed(t *testing.T) {
-	docker := func(j *orrery.Job) {
+	docker := func(j *job.Job) {
 		j.Executor = "docker"
 		j.ExecutorConfig = map[string]string{"image": "recs"}
 	}
-	uses := func(name string, amount int64) func(*orrery.Job) {
-		return func(j *orrery.Job) { j.Uses = map[string]int64{name: amount} }
+	uses := func(name string, amount int64) func(*job.Job) {
+		return func(j *job.Job) { j.Uses = map[string]int64{name: amount} }
 	}
 	for want, c := range map[string]struct {
-		needs func(*orrery.Job)
+		needs func(*job.Job)
 		first Member // the other one has two slots and a shell
 	}{
 		"There is no member with executor=docker.": {docker, Member{Executors: []string{"shell"}}},
@@ -65,9 +69,9 @@ func TestWhatMembersLackIsNamed(t *testing.T) {
 			uses("gpu", 1), Member{Resources: map[string]int64{"gpu": 1}},
 		},
 	} {
-		r := hours(3, 2, 2, job("easy", "*/10 * * * *", time.Second))
+		r := hours(3, 2, 2, shellJob("easy", "*/10 * * * *", time.Second))
 		for _, name := range []string{"a", "b", "c"} {
-			r.Jobs = append(r.Jobs, job(name, "0 13 * * *", 10*time.Minute, c.needs))
+			r.Jobs = append(r.Jobs, shellJob(name, "0 13 * * *", 10*time.Minute, c.needs))
 		}
 		r.Members[0].Executors, r.Members[0].Resources = c.first.Executors, c.first.Resources
 		r.Members[1].Executors, r.Members[1].Resources = []string{"shell"}, map[string]int64{"memory": 1 << 30}
@@ -80,21 +84,28 @@ func TestWhatMembersLackIsNamed(t *testing.T) {
 
 func TestARemoteWorkerGetsOnlyTheJobsThatNameIt(t *testing.T) {
 	berlin := map[string]string{"site": "berlin"}
-	in := func(scope string, tags map[string]string) func(*orrery.Job) {
-		return func(j *orrery.Job) {
-			j.Metadata = map[string]string{orrery.ScopeKey: scope}
+	in := func(scope string, tags map[string]string) func(*job.Job) {
+		return func(j *job.Job) {
+			j.Metadata = map[string]string{job.ScopeKey: scope}
 			j.Tags = tags
 		}
 	}
 	r := hours(2, 2, 1,
-		job("named", "30 13 * * *", time.Second, in("shop", berlin)),
-		job("foreign", "0 13 * * *", time.Second, in("lab", berlin)),
-		job("a", "0 13 * * *", time.Second, in("shop", nil)), job("b", "0 13 * * *", time.Second, in("shop", nil)))
+		shellJob("named", "30 13 * * *", time.Second, in("shop", berlin)),
+		shellJob("foreign", "0 13 * * *", time.Second, in("lab", berlin)),
+		shellJob(
+			"a",
+			"0 13 * * *",
+			time.Second,
+			in("shop", nil),
+		),
+		shellJob("b", "0 13 * * *", time.Second, in("shop", nil)),
+	)
 	r.Members[1] = Member{
 		Name:   "till",
 		Slots:  9,
 		Tags:   berlin,
-		Remote: orrery.Remote{Admission: 1, Scope: "shop", Tags: berlin},
+		Remote: placement.Remote{Admission: 1, Scope: "shop", Tags: berlin},
 	}
 	report, _ := rehearsed(t, r, 1)
 	for _, m := range report.Members {

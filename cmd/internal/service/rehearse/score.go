@@ -6,7 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -17,7 +19,7 @@ type Past struct {
 	Job     string
 	Due, To time.Time // the first and the last one; To is zero if there is only one
 	Started time.Time // zero: it never started
-	Reason  orrery.Reason
+	Reason  execution.Reason
 }
 
 // History contains the real results of a cluster's due times, and the durations of its attempts.
@@ -47,24 +49,24 @@ func HistoryOf(all []*orrerypb.ExecutionRecord) History {
 	for _, x := range all {
 		for _, slot := range x.GetSlots() {
 			for _, a := range slot.GetAttempts() {
-				how, result := orrery.Outcome(a.GetOutcome()), a.GetResult()
-				if result.GetStartedNs() != 0 && (how == orrery.OutcomeSucceeded || how == orrery.OutcomeFailed) {
+				how, result := execution.Outcome(a.GetOutcome()), a.GetResult()
+				if result.GetStartedNs() != 0 && (how == execution.OutcomeSucceeded || how == execution.OutcomeFailed) {
 					h.Ran(
 						x.GetUid(),
 						wire.Time(a.GetEndedNs()),
 						time.Duration(result.GetFinishedNs()-result.GetStartedNs()),
-						how == orrery.OutcomeFailed,
+						how == execution.OutcomeFailed,
 					)
 				}
 			}
 		}
-		waits := orrery.State(x.GetState()) != orrery.StateClosed && x.GetStartedNs() == 0
-		if x.GetDueNs() == 0 || waits || orrery.CauseKind(x.GetCause()) == orrery.CauseBackfill {
+		waits := execution.State(x.GetState()) != execution.StateClosed && x.GetStartedNs() == 0
+		if x.GetDueNs() == 0 || waits || execution.CauseKind(x.GetCause()) == execution.CauseBackfill {
 			continue
 		}
 		h.Past = append(h.Past, Past{
 			Job: x.GetJobName(), Due: wire.Time(x.GetDueNs()), To: wire.Time(x.GetSkippedToNs()),
-			Started: wire.Time(x.GetStartedNs()), Reason: orrery.Reason(x.GetReason()),
+			Started: wire.Time(x.GetStartedNs()), Reason: execution.Reason(x.GetReason()),
 		})
 	}
 	return h
@@ -175,7 +177,7 @@ func (r Rehearsal) Score(past []Past, seeds int, progress func(part float64) boo
 		*Score
 		report *Report
 	}
-	r.Scopes = slices.DeleteFunc(slices.Clone(r.Scopes), func(s orrery.Scope) bool { // they are today's
+	r.Scopes = slices.DeleteFunc(slices.Clone(r.Scopes), func(s access.Scope) bool { // they are today's
 		return slices.ContainsFunc(r.Jobs, func(j Job) bool { return j.Scope() == s.Name && s.CheckJob(j.Job) != nil })
 	})
 	actual := newPastRuns(past)
@@ -184,7 +186,7 @@ func (r Rehearsal) Score(past []Past, seeds int, progress func(part float64) boo
 		s := newScorer(&r)
 		day := r
 		day.Watch = func(f RunResult) {
-			if f.Reason == orrery.ReasonMisfire { // due to the lack of a leader, which a rehearsal cannot know
+			if f.Reason == execution.ReasonMisfire { // due to the lack of a leader, which a rehearsal cannot know
 				return
 			}
 			s.due++
@@ -199,7 +201,7 @@ func (r Rehearsal) Score(past []Past, seeds int, progress func(part float64) boo
 			return nil, nil, err
 		}
 		if s.runs == 0 {
-			return nil, nil, orrery.Errorf(orrery.NotFound, "the history has no runs of that day")
+			return nil, nil, check.Errorf(check.NotFound, "the history has no runs of that day")
 		}
 		all = append(all, scored{s.score(), report})
 	}
@@ -286,11 +288,11 @@ func (s *scorer) add(f RunResult, was Past) {
 }
 
 // count counts a run, and reports whether it was late or did not start.
-func (t *Tally) count(due, started time.Time, reason orrery.Reason, late time.Duration) bool {
+func (t *Tally) count(due, started time.Time, reason execution.Reason, late time.Duration) bool {
 	switch {
-	case started.IsZero() && (isMiss(reason) || reason == orrery.ReasonDeadline):
+	case started.IsZero() && (isMiss(reason) || reason == execution.ReasonDeadline):
 		t.Missed++
-	case reason == orrery.ReasonPaused:
+	case reason == execution.ReasonPaused:
 		return false
 	case started.IsZero():
 		t.Skipped++

@@ -8,7 +8,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -18,10 +20,10 @@ import (
 func crowdedHour() Rehearsal {
 	r := hours(1, 1, 2)
 	for _, name := range []string{"a", "b", "c", "d"} {
-		r.Jobs = append(r.Jobs, job(name, "0 */5 * * * *", 100*time.Second))
+		r.Jobs = append(r.Jobs, shellJob(name, "0 */5 * * * *", 100*time.Second))
 	}
 	r.Jobs = append(r.Jobs,
-		job("often", "0 * * * * *", 90*time.Second, func(j *orrery.Job) { j.Overlap = orrery.OverlapSkip }))
+		shellJob("often", "0 * * * * *", 90*time.Second, func(j *job.Job) { j.Overlap = job.OverlapSkip }))
 	return r
 }
 
@@ -59,11 +61,11 @@ func TestScore(t *testing.T) {
 	if err != nil || s.Forecast.Error.P99 <= s.Baseline.Error.P99 || s.Agree == s.Runs || len(s.Differ) == 0 {
 		t.Errorf("score of an idle day: %v, %+v", err, s)
 	}
-	if _, _, err := r.Score(nil, 1, nil); orrery.CodeOf(err) != orrery.NotFound {
+	if _, _, err := r.Score(nil, 1, nil); check.CodeOf(err) != check.NotFound {
 		t.Errorf("score of a day without history: %v", err)
 	}
 	r.Members = nil
-	if _, _, err := r.Score(past, 1, nil); orrery.CodeOf(err) != orrery.Invalid {
+	if _, _, err := r.Score(past, 1, nil); check.CodeOf(err) != check.Invalid {
 		t.Errorf("without members: %v", err)
 	}
 }
@@ -120,7 +122,7 @@ func TestJobsAsTheyWere(t *testing.T) {
 		return &orrerypb.JobRecord{
 			CreatedNs: at(created),
 			UpdatedNs: at(written),
-			Job:       wire.FromJob(orrery.Job{Schedule: schedule}),
+			Job:       wire.FromJob(job.Job{Schedule: schedule}),
 		}
 	}
 	spans := func(ran ...time.Duration) *orrerypb.Spans { // as the state counts them
@@ -142,7 +144,7 @@ func TestJobsAsTheyWere(t *testing.T) {
 	same, done := view(1, "same", version(-9, -8, "ever")), view(4, "done", version(-9, -8, "ever"))
 	same.State.Succeeded, same.State.Failed = spans(time.Second, time.Minute), spans(time.Hour)
 	done.State.Over, done.State.LastSuccessNs = true, at(-1)
-	ran := func(ended int, outcome orrery.Outcome, took time.Duration) *orrerypb.SlotRecord {
+	ran := func(ended int, outcome execution.Outcome, took time.Duration) *orrerypb.SlotRecord {
 		return &orrerypb.SlotRecord{Attempts: []*orrerypb.AttemptRecord{{
 			EndedNs: at(ended),
 			Outcome: uint32(outcome),
@@ -153,10 +155,10 @@ func TestJobsAsTheyWere(t *testing.T) {
 		{
 			Uid: 1,
 			Slots: []*orrerypb.SlotRecord{
-				ran(-1, orrery.OutcomeSucceeded, time.Second),
-				ran(1, orrery.OutcomeSucceeded, time.Minute),
-				ran(2, orrery.OutcomeFailed, time.Hour),
-				ran(2, orrery.OutcomeLost, time.Second),
+				ran(-1, execution.OutcomeSucceeded, time.Second),
+				ran(1, execution.OutcomeSucceeded, time.Minute),
+				ran(2, execution.OutcomeFailed, time.Hour),
+				ran(2, execution.OutcomeLost, time.Second),
 			},
 		},
 	}
@@ -187,13 +189,13 @@ func TestJobsAsTheyWere(t *testing.T) {
 
 // HistoryOf leaves out unscheduled runs and those that still wait.
 func TestHistoryOf(t *testing.T) {
-	closed := uint32(orrery.StateClosed)
+	closed := uint32(execution.StateClosed)
 	all := HistoryOf([]*orrerypb.ExecutionRecord{
 		{JobName: "ran", DueNs: 1e9, StartedNs: 2e9},
 		{JobName: "manual", StartedNs: 2e9},
 		{JobName: "waits", DueNs: 1e9},
 		{JobName: "missed", DueNs: 1e9, State: closed, Reason: "unplaced"},
-		{JobName: "backfill", DueNs: 1e9, StartedNs: 9e9, State: closed, Cause: uint32(orrery.CauseBackfill)},
+		{JobName: "backfill", DueNs: 1e9, StartedNs: 9e9, State: closed, Cause: uint32(execution.CauseBackfill)},
 		{JobName: "skips", DueNs: 1e9, SkippedToNs: 5e9, State: closed, Reason: "overlap"},
 	}).Past
 	var names []string

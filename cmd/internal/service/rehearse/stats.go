@@ -6,8 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -172,7 +174,7 @@ func (s *stats) handle(event any) {
 			}
 		case store.EventLate:
 			if by := wire.Time(e.GetDueNs()); s.reported(by) {
-				s.world.jobs[orrery.UID(e.GetUid())].reportedLate[e.GetDate()] = by
+				s.world.jobs[job.UID(e.GetUid())].reportedLate[e.GetDate()] = by
 			}
 		case store.EventBackfillEnded:
 			s.backfilling--
@@ -196,10 +198,10 @@ func (s *stats) handle(event any) {
 }
 
 func (s *stats) created(e *orrerypb.Event) {
-	j := s.world.jobs[orrery.UID(e.GetUid())]
+	j := s.world.jobs[job.UID(e.GetUid())]
 	r := &run{job: j, due: s.world.clock(), since: s.world.clock(), date: e.GetDate()}
 	s.open[e.GetExecution()] = r
-	if j.Elsewhere() && orrery.CauseKind(e.GetCause()) == orrery.CauseScheduled {
+	if j.Elsewhere() && execution.CauseKind(e.GetCause()) == execution.CauseScheduled {
 		s.world.runElsewhere(e)
 	}
 	if e.GetBackfill() != 0 {
@@ -267,7 +269,7 @@ func (s *stats) started(r *run) {
 		return
 	}
 	s.waiting--
-	s.notifyWatch(r, now, orrery.ReasonNone)
+	s.notifyWatch(r, now, execution.ReasonNone)
 	late := now.Sub(r.since)
 	if late > s.world.day.Late {
 		j.Late++
@@ -287,7 +289,7 @@ func (s *stats) countWaiting() {
 	}
 }
 
-func (s *stats) notifyWatch(r *run, started time.Time, reason orrery.Reason) {
+func (s *stats) notifyWatch(r *run, started time.Time, reason execution.Reason) {
 	if watch := s.world.day.Watch; watch != nil && !r.job.Load {
 		watch(RunResult{Job: r.job.Name, Due: r.due, Started: started, Reason: reason})
 	}
@@ -301,8 +303,8 @@ func (s *stats) closed(e *orrerypb.Event) {
 		return
 	}
 	s.setWaiting(r, false)
-	outcome, reason := orrery.Outcome(e.GetOutcome()), orrery.Reason(e.GetReason())
-	if outcome == orrery.OutcomeSucceeded && !s.world.clock().After(r.job.reportedLate[r.date]) {
+	outcome, reason := execution.Outcome(e.GetOutcome()), execution.Reason(e.GetReason())
+	if outcome == execution.OutcomeSucceeded && !s.world.clock().After(r.job.reportedLate[r.date]) {
 		delete(r.job.reportedLate, r.date)
 	}
 	if !r.started && r.reported {
@@ -319,12 +321,12 @@ func (s *stats) closed(e *orrerypb.Event) {
 		s.notifyWatch(r, time.Time{}, reason)
 	}
 	switch {
-	case !r.started && (outcome == orrery.OutcomeFailed || isMiss(reason)):
+	case !r.started && (outcome == execution.OutcomeFailed || isMiss(reason)):
 		r.job.Missed++
-	case reason == orrery.ReasonPaused: // a chained run
+	case reason == execution.ReasonPaused: // a chained run
 		r.job.Paused++
 		return
-	case outcome == orrery.OutcomeLost:
+	case outcome == execution.OutcomeLost:
 		r.job.Lost++
 	case !r.started:
 		r.job.Skipped++
@@ -335,16 +337,16 @@ func (s *stats) closed(e *orrerypb.Event) {
 }
 
 // isMiss reports whether a run that did not start for a reason was meant to.
-func isMiss(reason orrery.Reason) bool {
-	return slices.Contains([]orrery.Reason{
-		orrery.ReasonUnplaced, orrery.ReasonStartDeadline, orrery.ReasonUnmet, orrery.ReasonPiledUp,
+func isMiss(reason execution.Reason) bool {
+	return slices.Contains([]execution.Reason{
+		execution.ReasonUnplaced, execution.ReasonStartDeadline, execution.ReasonUnmet, execution.ReasonPiledUp,
 	}, reason)
 }
 
 // misfired records due times that passed without a leader, or in a pause, and are not caught up.
 func (s *stats) misfired(e *orrerypb.Event) {
-	j := s.world.jobs[orrery.UID(e.GetUid())]
-	schedule, err := orrery.ParseSchedule(j.ScheduleSpec(s.world.day.Config, cmp.Or(j.Created, s.world.start)))
+	j := s.world.jobs[job.UID(e.GetUid())]
+	schedule, err := schedule.Parse(j.ScheduleSpec(s.world.day.Config, cmp.Or(j.Created, s.world.start)))
 	if err != nil {
 		return // it was valid when the day started
 	}
@@ -353,13 +355,13 @@ func (s *stats) misfired(e *orrerypb.Event) {
 		j.dueAt(due)
 		if s.reported(due) {
 			j.Runs++
-			if orrery.Reason(e.GetReason()) == orrery.ReasonPaused {
+			if execution.Reason(e.GetReason()) == execution.ReasonPaused {
 				j.Paused++
 			} else {
 				j.Skipped++
 				j.Reasons[e.GetReason()]++
 			}
-			s.notifyWatch(&run{job: j, due: due}, time.Time{}, orrery.Reason(e.GetReason()))
+			s.notifyWatch(&run{job: j, due: due}, time.Time{}, execution.Reason(e.GetReason()))
 		}
 	}
 }

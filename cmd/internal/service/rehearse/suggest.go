@@ -8,7 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // Suggest looks for start times at which jobs find more free slots. It moves each job, the largest
@@ -95,7 +96,7 @@ func (l *loads) minute(at time.Time) int { return int(at.Sub(l.start) / time.Min
 
 // due returns when a job is due.
 func (l *loads) due(j *Job) (*scheduledJob, error) {
-	schedule, err := orrery.ParseSchedule(j.ScheduleSpec(l.day.Config, cmp.Or(j.Created, l.start)))
+	schedule, err := schedule.Parse(j.ScheduleSpec(l.day.Config, cmp.Or(j.Created, l.start)))
 	if err != nil {
 		return nil, err
 	}
@@ -244,9 +245,9 @@ func (j *Job) ReadLater() error {
 	if text == "" {
 		return nil
 	}
-	later, err := orrery.ParseDuration(text)
+	later, err := schedule.ParseDuration(text)
 	if err != nil || later <= 0 {
-		return orrery.Invalidf("job %q: %s %s %q: expected a duration such as 2h", j.Name, field, MoveKey, text)
+		return check.Invalidf("job %q: %s %s %q: expected a duration such as 2h", j.Name, field, MoveKey, text)
 	}
 	j.Later = later
 	return nil

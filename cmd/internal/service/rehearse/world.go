@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -29,7 +29,7 @@ type world struct {
 	term    uint64
 	index   uint64 // of the last proposed entry
 
-	jobs  map[orrery.UID]*jobStats
+	jobs  map[job.UID]*jobStats
 	stats *stats
 }
 
@@ -40,7 +40,7 @@ func newWorld(day *Rehearsal, seed uint64, start time.Time) *world {
 		start:  start,
 		state:  store.OpenBare(),
 		term:   1,
-		jobs:   make(map[orrery.UID]*jobStats),
+		jobs:   make(map[job.UID]*jobStats),
 		byName: make(map[string]*member),
 	}
 	for _, m := range sorted(day.Members) {

@@ -5,9 +5,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -21,7 +22,7 @@ func Decide(c *gateway.Client, id string, d api.Decision, reject bool) ([]api.Ex
 		return nil, err
 	}
 	if NamesPart(id) {
-		return nil, orrery.Invalidf("execution %q: an approval applies to the whole execution, "+
+		return nil, check.Invalidf("execution %q: an approval applies to the whole execution, "+
 			"not to one item or member: expected %d", id, execution)
 	}
 	answer := &orrerypb.Approve{Execution: uint64(execution), Reject: reject, Note: d.Note, Digest: d.Digest}
@@ -42,7 +43,7 @@ func completeQuestion(c *gateway.Client, record *orrerypb.ExecutionRecord, value
 	}
 	latest := &orrerypb.ListExecutionsRequest{Job: record.JobName}
 	others, _, err := c.Executions(latest, gateway.Range{End: maxCompared})
-	if orrery.CodeOf(err) == orrery.NotFound { // the job was renamed or deleted just now
+	if check.CodeOf(err) == check.NotFound { // the job was renamed or deleted just now
 		return nil
 	}
 	a.Cautions = cautionsAbout(c, record, values, others)
@@ -56,7 +57,7 @@ func addArguments(c *gateway.Client, record *orrerypb.ExecutionRecord, a *api.Ap
 		return nil
 	}
 	view, err := c.JobWithFormer(record.JobName)
-	if orrery.CodeOf(err) == orrery.NotFound { // the job was renamed or deleted just now
+	if check.CodeOf(err) == check.NotFound { // the job was renamed or deleted just now
 		return nil
 	}
 	for _, version := range append([]*orrerypb.JobRecord{view.GetRecord()}, view.GetFormer()...) {
@@ -73,8 +74,8 @@ func cautionsAbout(
 	c *gateway.Client, x *orrerypb.ExecutionRecord, values []*orrerypb.Value, others []*orrerypb.ExecutionRecord,
 ) (all []string) {
 	others = slices.DeleteFunc(others, func(other *orrerypb.ExecutionRecord) bool {
-		outcome := orrery.Outcome(other.Outcome)
-		return other.Id == x.Id || (outcome != orrery.OutcomeNone && outcome != orrery.OutcomeSucceeded)
+		outcome := execution.Outcome(other.Outcome)
+		return other.Id == x.Id || (outcome != execution.OutcomeNone && outcome != execution.OutcomeSucceeded)
 	})
 	isEqual := func(other *orrerypb.ExecutionRecord) bool { return runsTheSame(c, x, values, other) }
 	// A job that has only defaults and a fixed list runs the same every time, which is no reason for a caution
@@ -122,7 +123,7 @@ func runsTheSame(c *gateway.Client, x *orrerypb.ExecutionRecord, values []*orrer
 
 // progressOf says whether an execution that has not failed has ended, as the end of a sentence.
 func progressOf(x *orrerypb.ExecutionRecord) string {
-	if orrery.Outcome(x.Outcome) == orrery.OutcomeSucceeded {
+	if execution.Outcome(x.Outcome) == execution.OutcomeSucceeded {
 		return "has succeeded"
 	}
 	return "has not ended"

@@ -7,11 +7,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -39,7 +43,7 @@ func StartBackfill(c *gateway.Client, b api.Backfill, dryRun, confirmed bool) (j
 		return nil, err
 	}
 	if request := plan.command.GetRequest(); b.Failed && request != nil {
-		b.From, b.To = orrery.Date(request.FromDate).String(), orrery.Date(request.ToDate).String()
+		b.From, b.To = schedule.Date(request.FromDate).String(), schedule.Date(request.ToDate).String()
 	}
 	jobs = plan.count(b.Jobs)
 	for i := range jobs {
@@ -83,13 +87,13 @@ func (p backfillPlan) count(names []string) (jobs []api.BackfillJob) {
 // planBackfill checks a backfill against its jobs, and returns what it would run.
 func planBackfill(c *gateway.Client, b api.Backfill, confirmed bool) (plan backfillPlan, err error) {
 	switch {
-	case len(b.Jobs) == 0 || len(b.Jobs) > orrery.MaxFires:
-		return backfillPlan{}, orrery.Invalidf("jobs: %d names: expected 1 to %d", len(b.Jobs), orrery.MaxFires)
+	case len(b.Jobs) == 0 || len(b.Jobs) > schedule.MaxFires:
+		return backfillPlan{}, check.Invalidf("jobs: %d names: expected 1 to %d", len(b.Jobs), schedule.MaxFires)
 	case b.Missing != nil && (b.Failed || len(b.Jobs) > 1):
-		return backfillPlan{}, orrery.Invalidf("missing: this option takes a single job, " +
+		return backfillPlan{}, check.Invalidf("missing: this option takes a single job, " +
 			"and cannot be combined with the option failed")
-	case b.Parallel < 0 || b.Parallel > orrery.MaxFires:
-		return backfillPlan{}, orrery.Invalidf("parallel %d: expected 1 to %d", b.Parallel, orrery.MaxFires)
+	case b.Parallel < 0 || b.Parallel > schedule.MaxFires:
+		return backfillPlan{}, check.Invalidf("parallel %d: expected 1 to %d", b.Parallel, schedule.MaxFires)
 	}
 	request := &orrerypb.StartBackfillRequest{
 		Names:         b.Jobs,
@@ -114,7 +118,7 @@ func planBackfill(c *gateway.Client, b api.Backfill, confirmed bool) (plan backf
 	}
 	former := request.Values
 	var definitions []*store.Definition
-	all, values := orrery.Params{}, map[string]string{}
+	all, values := job.Params{}, map[string]string{}
 	for name, value := range b.Params {
 		values[name] = string(value)
 	}
@@ -128,17 +132,17 @@ func planBackfill(c *gateway.Client, b api.Backfill, confirmed bool) (plan backf
 			return backfillPlan{}, err
 		}
 		maps.DeleteFunc(own, func(name, _ string) bool { _, declared := def.Job.Params[name]; return !declared })
-		if err := def.Job.Params.Check(orrery.Given{Values: own}); err != nil && former == nil {
+		if err := def.Job.Params.Check(job.Given{Values: own}); err != nil && former == nil {
 			// Once sealed, they cannot be checked.
-			return backfillPlan{}, orrery.Invalidf("job %q: %v", name, err)
+			return backfillPlan{}, check.Invalidf("job %q: %v", name, err)
 		}
 		for name, p := range def.Job.Params {
-			all[name] = orrery.Param{Secret: p.Secret || all[name].Secret, Default: new("")}
+			all[name] = job.Param{Secret: p.Secret || all[name].Secret, Default: new("")}
 		}
 		definitions = append(definitions, def)
 	}
 	if former != nil { // it may have values for jobs that are not repeated
-		given := orrery.Given{Values: maps.Clone(former.GetPlain()), Sealed: maps.Clone(former.GetSealed())}
+		given := job.Given{Values: maps.Clone(former.GetPlain()), Sealed: maps.Clone(former.GetSealed())}
 		maps.DeleteFunc(given.Values, func(name, _ string) bool { return all[name].Default == nil })
 		maps.DeleteFunc(given.Sealed, func(name string, _ []byte) bool { return all[name].Default == nil })
 		request.Values = wire.FromGiven(given)
@@ -170,8 +174,8 @@ func chooseDates(b api.Backfill, request *orrerypb.StartBackfillRequest) (err er
 	if err := cmp.Or(errFrom, errTo); err != nil {
 		return err
 	}
-	if len(b.Dates) > orrery.MaxFires {
-		return orrery.Invalidf("dates: %d dates: expected at most %d", len(b.Dates), orrery.MaxFires)
+	if len(b.Dates) > schedule.MaxFires {
+		return check.Invalidf("dates: %d dates: expected at most %d", len(b.Dates), schedule.MaxFires)
 	}
 	for _, text := range b.Dates {
 		date, err := parseDate("dates", text)
@@ -179,7 +183,7 @@ func chooseDates(b api.Backfill, request *orrerypb.StartBackfillRequest) (err er
 			return err
 		}
 		if date < from || date > to {
-			return orrery.Invalidf("dates: %s: expected a date from %s to %s", text, b.From, b.To)
+			return check.Invalidf("dates: %s: expected a date from %s to %s", text, b.From, b.To)
 		}
 		request.Dates = append(request.Dates, date)
 	}
@@ -195,7 +199,7 @@ func chooseFailedDates(
 	c *gateway.Client, b api.Backfill, request *orrerypb.StartBackfillRequest, confirmed bool,
 ) ([]*orrerypb.ExecutionRecord, error) {
 	if b.From != "" || b.To != "" || b.Dates != nil {
-		return nil, orrery.Invalidf("the option failed chooses the dates itself: expected no from, to or dates")
+		return nil, check.Invalidf("the option failed chooses the dates itself: expected no from, to or dates")
 	}
 	if _, err := c.Job(b.Jobs[0]); err != nil {
 		return nil, err
@@ -205,11 +209,11 @@ func chooseFailedDates(
 	case err != nil:
 		return nil, err
 	case len(all) == 0:
-		return nil, orrery.Errorf(orrery.Conflict, "job %q has had no backfill, or it is no longer kept", b.Jobs[0])
+		return nil, check.Errorf(check.Conflict, "job %q has had no backfill, or it is no longer kept", b.Jobs[0])
 	case slices.ContainsFunc(all[0].GetJobs(), func(part *orrerypb.BackfillJob) bool {
 		return isOpen(part) && c.SeesJob(part.GetName())
 	}):
-		return nil, orrery.Errorf(orrery.Conflict, "backfill %d has not ended: wait for it, or cancel it", all[0].GetId())
+		return nil, check.Errorf(check.Conflict, "backfill %d has not ended: wait for it, or cancel it", all[0].GetId())
 	}
 	for _, part := range all[0].GetJobs() {
 		if !c.SeesJob(part.GetName()) {
@@ -232,7 +236,7 @@ func chooseFailedDates(
 	request.Dates = ascending(request.Dates)
 	if len(request.Dates) == 0 {
 		warnOfLeftOut(c, b.Jobs[0], all[0])
-		return nil, orrery.Errorf(orrery.Conflict, "backfill %d has no dates that did not succeed", all[0].GetId())
+		return nil, check.Errorf(check.Conflict, "backfill %d has no dates that did not succeed", all[0].GetId())
 	}
 	request.FromDate = slices.Min(request.Dates)
 	request.ToDate = slices.Max(request.Dates)
@@ -240,10 +244,10 @@ func chooseFailedDates(
 		request.Values = all[0].GetRequest().GetValues()
 	}
 	for _, part := range all[0].GetJobs()[:len(all[0].GetRequest().GetNames())] { // the values were given to these
-		err := c.Caller().Rights.Check(orrery.RoleRun, part.GetScope())
+		err := c.Caller().Rights.Check(access.RoleRun, part.GetScope())
 		if err != nil && len(wire.ToGiven(request.Values).List()) > 0 {
-			return nil, orrery.Errorf(
-				orrery.Forbidden, "backfill %d used parameter values for a job of another scope: "+
+			return nil, check.Errorf(
+				check.Forbidden, "backfill %d used parameter values for a job of another scope: "+
 					"pass your own values; to reuse the former ones, %v",
 				all[0].GetId(), err,
 			)
@@ -268,7 +272,7 @@ func checkRoot(c *gateway.Client, def *store.Definition) error {
 		}
 		view, err := c.PeekJob(root.Needs[0].Job)
 		if err != nil { // it may be another team's
-			root = orrery.Job{Name: root.Needs[0].Job}
+			root = job.Job{Name: root.Needs[0].Job}
 			break
 		}
 		root = gateway.DefinitionOf(view)
@@ -276,7 +280,7 @@ func checkRoot(c *gateway.Client, def *store.Definition) error {
 	if root.Name == def.Job.Name {
 		return nil
 	}
-	return orrery.Invalidf("backfill of %q: it has no due times, and runs after %s: backfill %[2]s, and %[1]s follows",
+	return check.Invalidf("backfill of %q: it has no due times, and runs after %s: backfill %[2]s, and %[1]s follows",
 		def.Job.Name, root.Name)
 }
 
@@ -306,8 +310,8 @@ func Backfill(c *gateway.Client, job string) (p api.BackfillJob, err error) {
 	}
 	b := all[len(all)-1]
 	p.ID = api.FormatID(b.GetId())
-	p.From = orrery.Date(b.GetRequest().GetFromDate()).String()
-	p.To = orrery.Date(b.GetRequest().GetToDate()).String()
+	p.From = schedule.Date(b.GetRequest().GetFromDate()).String()
+	p.To = schedule.Date(b.GetRequest().GetToDate()).String()
 	p.Open = b.GetOpen() > 0
 	for _, j := range b.GetJobs() {
 		p.Jobs = append(p.Jobs, j.GetName())
@@ -334,7 +338,7 @@ func Backfill(c *gateway.Client, job string) (p api.BackfillJob, err error) {
 	left := p.Total - p.Succeeded - p.Failed - p.Cancelled
 	open, _, err := c.Executions(&orrerypb.ListExecutionsRequest{Job: p.Job, Open: true}, gateway.All)
 	for _, x := range open {
-		if x.GetBackfill() == b.GetId() && orrery.State(x.GetState()) != orrery.StateQueued {
+		if x.GetBackfill() == b.GetId() && execution.State(x.GetState()) != execution.StateQueued {
 			p.Running = min(p.Running+1, left) // the executions may be newer than the counts
 		}
 	}
@@ -386,8 +390,8 @@ func uncancellableScopes(c *gateway.Client, job string) (scopes []string) {
 	all, _ := backfillsOf(c.AsMember(), job) // the caller's own read reports a failure
 	for _, b := range all {
 		for _, part := range b.GetJobs() {
-			if isOpen(part) && !c.Caller().Rights.May(orrery.RoleRun, part.GetScope()) {
-				scopes = append(scopes, cmp.Or(part.GetScope(), orrery.AllScopes))
+			if isOpen(part) && !c.Caller().Rights.May(access.RoleRun, part.GetScope()) {
+				scopes = append(scopes, cmp.Or(part.GetScope(), access.AllScopes))
 			}
 		}
 	}

@@ -4,10 +4,12 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -56,14 +58,14 @@ func (fix correction) withoutSettled(
 		switch {
 		case err == nil && fix.needsSeparateRetries(c, x):
 			c.Warn(x.JobName, fmt.Sprintf("%v is left out, because some of its items have corrected values; "+
-				"retry them with orrery execution retry %d --item NAME", orrery.Date(x.Date), x.Id))
+				"retry them with orrery execution retry %d --item NAME", schedule.Date(x.Date), x.Id))
 		case err == nil:
 			left = append(left, x)
 			takeValues = takeValues && declaresAll
 		case refusal == nil || refusal.Override == "":
 			return nil, false, err
 		case refusal.Override == api.OverrideConfirmed:
-			c.Warn(x.JobName, fmt.Sprintf("%v is left out, unless you add --yes: %v", orrery.Date(x.Date), refusal))
+			c.Warn(x.JobName, fmt.Sprintf("%v is left out, unless you add --yes: %v", schedule.Date(x.Date), refusal))
 		}
 	}
 	return left, takeValues, nil
@@ -92,7 +94,7 @@ func (fix correction) ask(c *gateway.Client, x *orrerypb.ExecutionRecord, retry 
 	if other == 0 || other == x.Id {
 		return err
 	}
-	cause := orrery.Errorf(orrery.Conflict,
+	cause := check.Errorf(check.Conflict,
 		"with these parameter values, the retry of execution %d would do the work of execution %d instead, "+
 			"and its own work would no longer be listed", x.Id, other)
 	return &gateway.Refusal{Cause: cause, Override: api.OverrideConfirmed}
@@ -105,7 +107,7 @@ func (fix correction) retryOf(c *gateway.Client, x *orrerypb.ExecutionRecord) (r
 		return &orrerypb.Repair{}, true
 	}
 	view, _ := c.PeekJob(x.JobName) // a job that is gone declares nothing
-	changed := orrery.Given{Values: fix.values}
+	changed := job.Given{Values: fix.values}
 	retry = &orrerypb.Repair{Values: wire.FromGiven(wire.ToGiven(x.Given).With(changed))}
 	return retry, gateway.DefinitionOf(view).Params.CheckNames(changed) == nil
 }

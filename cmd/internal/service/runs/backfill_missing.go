@@ -6,9 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -46,13 +49,13 @@ func limitToMissing(c *gateway.Client, plan *orrerypb.StartBackfill) error {
 		if later := ranAlone[date]; later != nil {
 			c.Warn(part.Job, fmt.Sprintf("%v is left out, because the downstream job %s has already run for it, "+
 				"as execution %d, and would run again",
-				orrery.Date(date), later.JobName, later.Id))
+				schedule.Date(date), later.JobName, later.Id))
 			continue
 		}
 		if slices.Min(missing) < past.knownFromNs {
-			return orrery.Errorf(orrery.Conflict,
+			return check.Errorf(check.Conflict,
 				"the history of job %q is too short to tell whether %v has run; it only covers due times from %s on",
-				part.Job, orrery.Date(date), wire.Time(past.knownFromNs).UTC().Format(time.RFC3339))
+				part.Job, schedule.Date(date), wire.Time(past.knownFromNs).UTC().Format(time.RFC3339))
 		}
 		dates = append(dates, date)
 		if len(duesOn[date]) > 1 { // a date's only due time stands for that date
@@ -64,7 +67,7 @@ func limitToMissing(c *gateway.Client, plan *orrerypb.StartBackfill) error {
 			"orrery execution list %s --date DATE shows what has run", api.ListNames(formatDates(unclear)), part.Job))
 	}
 	if len(dates) == 0 {
-		return orrery.Errorf(orrery.Conflict, "job %q has no missing due time on these dates", part.Job)
+		return check.Errorf(check.Conflict, "job %q has no missing due time on these dates", part.Job)
 	}
 	plan.Request.Dates = dates
 	plan.Request.OnlyDueNs = ascending(dues)
@@ -77,7 +80,7 @@ func datesOfLaterJobs(c *gateway.Client, job string) (map[int32]*orrerypb.Execut
 	kept, err := executionsFrom(c, job, 0)
 	byDate := map[int32]*orrerypb.ExecutionRecord{}
 	for _, x := range kept {
-		if x.JobName != job && orrery.CauseKind(x.Cause) == orrery.CauseManual && doesAllWork(x) {
+		if x.JobName != job && execution.CauseKind(x.Cause) == execution.CauseManual && doesAllWork(x) {
 			byDate[x.Date] = x
 		}
 	}
@@ -114,8 +117,8 @@ func findMissing(dues []int64, runs []*orrerypb.ExecutionRecord) (missing []int6
 
 // doesAllWork reports whether an execution has succeeded or is open, and is not limited to some items.
 func doesAllWork(x *orrerypb.ExecutionRecord) bool {
-	outcome := orrery.Outcome(x.Outcome)
-	return !x.PartOfList && (outcome == orrery.OutcomeSucceeded || outcome == orrery.OutcomeNone)
+	outcome := execution.Outcome(x.Outcome)
+	return !x.PartOfList && (outcome == execution.OutcomeSucceeded || outcome == execution.OutcomeNone)
 }
 
 // pastRuns is what the history knows about the runs of a job with certain values.
@@ -144,7 +147,7 @@ func readPastRuns(c *gateway.Client, part *orrerypb.Backfill) (pastRuns, error) 
 	var successes uint64
 	oldest := wire.Nanos(time.Now())
 	for _, x := range kept {
-		if orrery.Outcome(x.Outcome) == orrery.OutcomeSucceeded {
+		if execution.Outcome(x.Outcome) == execution.OutcomeSucceeded {
 			successes++
 			oldest = min(oldest, x.ClosedNs)
 		}
@@ -161,15 +164,15 @@ func readPastRuns(c *gateway.Client, part *orrerypb.Backfill) (pastRuns, error) 
 // wasPassedOver reports whether an execution was skipped or cancelled before it started, and nobody has dismissed it.
 // What a restore has left in doubt may have started elsewhere.
 func wasPassedOver(x *orrerypb.ExecutionRecord) bool {
-	if orrery.Reason(x.Reason) == orrery.ReasonRestored && x.Missed {
+	if execution.Reason(x.Reason) == execution.ReasonRestored && x.Missed {
 		return false
 	}
-	outcome := orrery.Outcome(x.Outcome)
-	return (outcome == orrery.OutcomeSkipped || outcome == orrery.OutcomeCancelled) && !work.HasStarted(x) && !x.Dismissed
+	outcome := execution.Outcome(x.Outcome)
+	return (outcome == execution.OutcomeSkipped || outcome == execution.OutcomeCancelled) && !work.HasStarted(x) && !x.Dismissed
 }
 
 // withDefaults returns the value of each parameter that is not secret: the given one, or else the default.
-func withDefaults(params orrery.Params, given *orrerypb.Values) map[string]string {
+func withDefaults(params job.Params, given *orrerypb.Values) map[string]string {
 	all := map[string]string{}
 	for name, p := range params {
 		text, isGiven := given.GetPlain()[name]

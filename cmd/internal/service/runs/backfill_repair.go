@@ -6,11 +6,15 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -63,8 +67,8 @@ func chooseRepairs(
 		d := past[date]
 		why := cmp.Or(general, d.obstacle)
 		if why == "" && d.open != 0 {
-			return nil, orrery.Errorf(orrery.Conflict, "execution %d is still repairing %v: wait for it, or cancel it",
-				d.open, orrery.Date(date))
+			return nil, check.Errorf(check.Conflict, "execution %d is still repairing %v: wait for it, or cancel it",
+				d.open, schedule.Date(date))
 		}
 		left, takeValues, err := fix.withoutSettled(c, d.broken)
 		switch {
@@ -86,7 +90,7 @@ func chooseRepairs(
 		}
 	}
 	if len(whole)+len(broken) == 0 {
-		return nil, orrery.Errorf(orrery.Conflict, "backfill %d has nothing left to repair in these jobs", former.GetId())
+		return nil, check.Errorf(check.Conflict, "backfill %d has nothing left to repair in these jobs", former.GetId())
 	}
 	if fansOut {
 		warnOfWholeDates(c, hindered)
@@ -119,24 +123,24 @@ func idsOf(all []*orrerypb.ExecutionRecord) (ids []uint64) {
 func partsFrom(
 	c *gateway.Client, b *orrerypb.BackfillRecord, names []string,
 ) (parts []*orrerypb.BackfillJob, fansOut bool, err error) {
-	jobs := map[*orrerypb.BackfillJob]orrery.Job{}
+	jobs := map[*orrerypb.BackfillJob]job.Job{}
 	for _, part := range b.GetJobs() {
 		view, err := c.AsMember().PeekJob(part.GetName()) // a chain may pass through another team
 		if err == nil {
 			jobs[part] = gateway.DefinitionOf(view)
-		} else if orrery.CodeOf(err) != orrery.NotFound {
+		} else if check.CodeOf(err) != check.NotFound {
 			return nil, false, err
 		}
 	}
 	for queue := slices.Clone(names); len(queue) > 0; queue = queue[1:] {
 		for _, part := range b.GetJobs() {
-			job := jobs[part]
-			follows := slices.ContainsFunc(job.Needs, func(need orrery.Need) bool { return need.Job == queue[0] })
-			if job.Name == queue[0] || follows {
+			j := jobs[part]
+			follows := slices.ContainsFunc(j.Needs, func(need job.Need) bool { return need.Job == queue[0] })
+			if j.Name == queue[0] || follows {
 				delete(jobs, part)
-				queue = append(queue, job.Name)
+				queue = append(queue, j.Name)
 				parts = append(parts, part)
-				fansOut = fansOut || job.FansOut()
+				fansOut = fansOut || j.FansOut()
 			}
 		}
 	}
@@ -215,7 +219,7 @@ func droppedByDisabling(
 	}
 	kept, _, err := c.Linearizable().Executions(&orrerypb.ListExecutionsRequest{Job: part.GetName()}, gateway.All)
 	return slices.DeleteFunc(kept, func(x *orrerypb.ExecutionRecord) bool {
-		return x.Backfill != backfill || orrery.Reason(x.Reason) != orrery.ReasonDisabled
+		return x.Backfill != backfill || execution.Reason(x.Reason) != execution.ReasonDisabled
 	}), err
 }
 
@@ -242,7 +246,7 @@ func forgottenDates(backfill uint64, part *orrerypb.BackfillJob, kept []*orreryp
 	found := 0
 	known := map[int32]bool{}
 	for _, x := range kept {
-		if x.Backfill == backfill && orrery.Outcome(x.Outcome) != orrery.OutcomeSucceeded {
+		if x.Backfill == backfill && execution.Outcome(x.Outcome) != execution.OutcomeSucceeded {
 			found++
 			known[x.Date] = true
 		}
@@ -255,17 +259,17 @@ func forgottenDates(backfill uint64, part *orrerypb.BackfillJob, kept []*orreryp
 }
 
 // add takes account of an execution in one of the date's trees. isEnabled is about its job, now.
-func (d *pastDate) add(x *orrerypb.ExecutionRecord, rights orrery.Rights, isEnabled bool) {
-	notMeant := []orrery.Reason{orrery.ReasonEarly, orrery.ReasonOver, orrery.ReasonResumed}
+func (d *pastDate) add(x *orrerypb.ExecutionRecord, rights access.Rights, isEnabled bool) {
+	notMeant := []execution.Reason{execution.ReasonEarly, execution.ReasonOver, execution.ReasonResumed}
 	if !isEnabled {
-		notMeant = append(notMeant, orrery.ReasonDisabled)
+		notMeant = append(notMeant, execution.ReasonDisabled)
 	}
 	switch {
-	case orrery.Outcome(x.Outcome) == orrery.OutcomeNone:
+	case execution.Outcome(x.Outcome) == execution.OutcomeNone:
 		d.open = x.Id
-	case !needsRepair(x), slices.Contains(notMeant, orrery.Reason(x.Reason)):
-	case orrery.Reason(x.Reason) == orrery.ReasonIncomplete && items.OnlyAwaits(x.Progress): // it follows by itself
-	case !rights.May(orrery.RoleRun, x.Scope):
+	case !needsRepair(x), slices.Contains(notMeant, execution.Reason(x.Reason)):
+	case execution.Reason(x.Reason) == execution.ReasonIncomplete && items.OnlyAwaits(x.Progress): // it follows by itself
+	case !rights.May(access.RoleRun, x.Scope):
 		d.obstacle = cmp.Or(d.obstacle, notAllowed)
 	default:
 		d.broken = append(d.broken, x)
@@ -275,16 +279,16 @@ func (d *pastDate) add(x *orrerypb.ExecutionRecord, rights orrery.Rights, isEnab
 // onlyWaited reports whether all that is broken are repairs that were skipped for their wait_for. More would be too.
 func (d *pastDate) onlyWaited() bool {
 	return len(d.broken) > 0 && !slices.ContainsFunc(d.broken, func(x *orrerypb.ExecutionRecord) bool {
-		return x.Repairs == 0 || orrery.Reason(x.Reason) != orrery.ReasonUnmet
+		return x.Repairs == 0 || execution.Reason(x.Reason) != execution.ReasonUnmet
 	})
 }
 
 func warnOfWholeDates(c *gateway.Client, hindered map[obstacle][]int32) {
 	for _, why := range slices.Sorted(maps.Keys(hindered)) {
 		dates := hindered[why]
-		which := orrery.Date(dates[0]).String()
+		which := schedule.Date(dates[0]).String()
 		if n := len(dates); n > 1 {
-			which = fmt.Sprintf("%d dates from %s to %v", n, which, orrery.Date(dates[n-1]))
+			which = fmt.Sprintf("%d dates from %s to %v", n, which, schedule.Date(dates[n-1]))
 		}
 		c.Warn("", fmt.Sprintf("all items of %s run again, because %s", which, why))
 	}

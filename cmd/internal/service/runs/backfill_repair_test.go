@@ -4,13 +4,13 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // To repair what is kept of such a date would leave the rest undone, and report a success.
 func TestForgottenDates(t *testing.T) {
-	const failed = uint32(orrery.OutcomeFailed)
+	const failed = uint32(execution.OutcomeFailed)
 	for name, c := range map[string]struct {
 		failures   uint64
 		kept, want []int32

@@ -3,9 +3,9 @@ package runs
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -60,7 +60,7 @@ func (p backfillPlan) repeats(former *orrerypb.BackfillJob, settled []int32) (da
 
 func formatDates(dates []int32) (texts []string) {
 	for _, date := range dates {
-		texts = append(texts, orrery.Date(date).String())
+		texts = append(texts, schedule.Date(date).String())
 	}
 	return texts
 }

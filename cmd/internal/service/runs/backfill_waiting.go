@@ -6,8 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -46,7 +47,7 @@ func leaveOutWaiting(c *gateway.Client, plan *orrerypb.StartBackfill, definition
 		switch {
 		case reason == "":
 		case remaining == 0:
-			return orrery.Errorf(orrery.Conflict, "job %q has nothing to backfill: %s", job, reason)
+			return check.Errorf(check.Conflict, "job %q has nothing to backfill: %s", job, reason)
 		default:
 			c.Warn(job, reason+", so the backfill leaves that work out")
 		}
@@ -57,7 +58,7 @@ func leaveOutWaiting(c *gateway.Client, plan *orrerypb.StartBackfill, definition
 // waitingExecutions returns, by due time, the scheduled executions that have not started and do the same work as a part
 // of a backfill.
 func waitingExecutions(
-	c *gateway.Client, part *orrerypb.Backfill, params orrery.Params,
+	c *gateway.Client, part *orrerypb.Backfill, params job.Params,
 ) (map[int64]*orrerypb.ExecutionRecord, error) {
 	hasOwnValues := len(part.Values.GetSealed()) > 0 || !maps.Equal(withDefaults(params, part.Values), withDefaults(params, nil))
 	if hasOwnValues {

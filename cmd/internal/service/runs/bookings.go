@@ -7,9 +7,12 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -42,7 +45,7 @@ func Book(c *gateway.Client, b Booking) (booking api.Booking, done gateway.Writt
 	}
 	v.warn(c)
 	booking, err = FindBooking(c, b.Job, done.GetKey()) // a retry has made another random key
-	if orrery.CodeOf(err) == orrery.NotFound {          // it was cancelled since, or its job deleted
+	if check.CodeOf(err) == check.NotFound {            // it was cancelled since, or its job deleted
 		return fromBooking(b.Job, &orrerypb.Booking{
 			Key:       done.GetKey(),
 			AtNs:      request.GetAtNs(),
@@ -50,7 +53,7 @@ func Book(c *gateway.Client, b Booking) (booking api.Booking, done gateway.Writt
 			Execution: done.GetExecution(),
 		}), done, nil
 	} else if err != nil {
-		err = orrery.Errorf(orrery.Unknown, "booking %q was made, but could not be read afterwards: %v",
+		err = check.Errorf(check.Unknown, "booking %q was made, but could not be read afterwards: %v",
 			done.GetKey(), err)
 	}
 	return booking, done, err
@@ -69,7 +72,7 @@ func (b Booking) request(c *gateway.Client, view *orrerypb.JobView) (*orrerypb.B
 	}
 	at := api.ParseWhen(b.At, time.Now(), zone)
 	if b.At != "" && (at.Year() < 1971 || at.Year() >= 2200) {
-		return nil, orrery.Invalidf("at %q: expected a time such as 2027-03-03T09:00, or a duration such as 2h", b.At)
+		return nil, check.Invalidf("at %q: expected a time such as 2027-03-03T09:00, or a duration such as 2h", b.At)
 	}
 	values, err := seal(c, job.Params, b.Values)
 	return &orrerypb.BookRequest{
@@ -103,10 +106,10 @@ func BookCall(c *gateway.Client, call Call) (execution uint64, err error) {
 		Name:   view.GetState().GetName(),
 		Uid:    call.Job.GetState().GetUid(),
 		Key:    "call:" + cmp.Or(call.ID, rand.Text()),
-		Source: orrery.TriggerCall,
+		Source: option.TriggerCall,
 		IsNew:  call.ID == "",
 	}
-	if orrery.CheckBookingKey(book.Key) != nil {
+	if job.CheckBookingKey(book.Key) != nil {
 		book.Key = fmt.Sprintf("call:%x", sha256.Sum256([]byte(call.ID)))
 	}
 	params := gateway.DefinitionOf(view).Params
@@ -114,7 +117,7 @@ func BookCall(c *gateway.Client, call Call) (execution uint64, err error) {
 	if err == nil {
 		book.Values, err = c.Seal(params, values)
 	} else if call.Fixed {
-		book.Values = wire.FromGiven(orrery.Unfit(err))
+		book.Values = wire.FromGiven(job.Unfit(err))
 		book.Unchecked = true
 		err = nil
 	}
@@ -127,8 +130,8 @@ func BookCall(c *gateway.Client, call Call) (execution uint64, err error) {
 	if err == nil && !done.GetChanged() && !book.Unchecked {
 		execution, err = redelivered(c, book, execution)
 	}
-	if code := orrery.CodeOf(err); code == orrery.Unavailable || code == orrery.Unknown {
-		err = orrery.Errorf(code, "the call is not confirmed: send it again with the same id")
+	if code := check.CodeOf(err); code == check.Unavailable || code == check.Unknown {
+		err = check.Errorf(code, "the call is not confirmed: send it again with the same id")
 	}
 	return execution, err
 }
@@ -146,7 +149,7 @@ func redelivered(c *gateway.Client, book *orrerypb.BookRequest, execution uint64
 		})
 		execution = cmp.Or(done.GetExecution(), execution)
 	}
-	if code := orrery.CodeOf(err); code == orrery.Conflict || code == orrery.NotFound { // somebody else was faster
+	if code := check.CodeOf(err); code == check.Conflict || code == check.NotFound { // somebody else was faster
 		err = nil
 	}
 	return execution, err
@@ -188,10 +191,10 @@ func FindBooking(c *gateway.Client, job, key string) (b api.Booking, err error) 
 // CancelBooking cancels a booking that waits, and returns it.
 func CancelBooking(c *gateway.Client, job, key string) (api.Booking, error) {
 	booking, err := FindBooking(c, job, key)
-	if err != nil && orrery.CodeOf(err) != orrery.NotFound { // the leader may know it, or this may be a retry
+	if err != nil && check.CodeOf(err) != check.NotFound { // the leader may know it, or this may be a retry
 		return booking, err
 	}
-	booking.State = orrery.OutcomeCancelled.String()
+	booking.State = execution.OutcomeCancelled.String()
 	booking.Job = job
 	booking.Key = key
 	return booking, c.CancelBooking(job, key)
@@ -211,7 +214,7 @@ func fromBooking(job string, b *orrerypb.Booking) api.Booking {
 		Reason:    b.GetReason(),
 		Error:     given.Unfit(),
 	}
-	if outcome := orrery.Outcome(b.GetOutcome()); outcome != orrery.OutcomeNone {
+	if outcome := execution.Outcome(b.GetOutcome()); outcome != execution.OutcomeNone {
 		booking.State = outcome.String()
 	} else if booking.Execution != "" {
 		booking.State = "started"

@@ -7,12 +7,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -31,7 +32,7 @@ type Mark struct {
 // started, of lost attempts, and of each job that follows and that the results do not fit.
 func MarkDone(c *gateway.Client, t Target, m Mark) (parts []api.Execution, done gateway.Written, err error) {
 	if m.Skip && len(m.Results) > 0 {
-		return nil, done, orrery.Invalidf("skip: cannot be combined with results, " +
+		return nil, done, check.Invalidf("skip: cannot be combined with results, " +
 			"because no downstream job runs for a skipped item")
 	}
 	r := &orrerypb.Repair{Done: true, Results: m.Results, Skip: m.Skip}
@@ -41,7 +42,7 @@ func MarkDone(c *gateway.Client, t Target, m Mark) (parts []api.Execution, done 
 		splitLater(c, old, r, m.Results) // each value is a result too
 		mismatches, invalid = m.prepare(c, old, r)
 	}
-	if orrery.CodeOf(invalid) == orrery.NotFound && old != nil { // the leader says that its job is gone
+	if check.CodeOf(invalid) == check.NotFound && old != nil { // the leader says that its job is gone
 		invalid = nil
 	}
 	parts, done, err = repair(c.Unless(invalid), r)
@@ -92,13 +93,13 @@ func adoptResults(c *gateway.Client, old *orrerypb.ExecutionRecord, standing *or
 		return nil
 	}
 	success, err := c.PeekExecution(standing.By)
-	if orrery.CodeOf(err) == orrery.NotFound { // the warnings then say what the next jobs lack
+	if check.CodeOf(err) == check.NotFound { // the warnings then say what the next jobs lack
 		return nil
 	} else if err != nil {
 		return err
 	}
 	results, _ := store.ResultsOf(success)
-	r.Results = orrery.Given{Values: results}.With(orrery.Given{Values: r.Results}).Values
+	r.Results = job.Given{Values: results}.With(job.Given{Values: r.Results}).Values
 	return nil
 }
 
@@ -132,11 +133,11 @@ func withoutReplaced(results map[string]string, r *orrerypb.Repair) map[string]s
 func isTakenLater(c *gateway.Client, old *orrerypb.ExecutionRecord, results map[string]string) bool {
 	c = c.AsMember()               // another team's job needs the true results too
 	view, _ := latestJobOf(c, old) // prepareResults has reported a failure
-	parent := orrery.Parent{Job: view.GetState().GetName(), Outcome: orrery.OutcomeSucceeded, Results: results}
+	parent := job.Parent{Job: view.GetState().GetName(), Outcome: execution.OutcomeSucceeded, Results: results}
 	return slices.ContainsFunc(view.GetDependents(), func(name string) bool {
 		next, err := c.PeekJob(name)
 		child := gateway.DefinitionOf(next)
-		return err == nil && !child.Disabled && (items.HasRows(old) || jobs.TakesResults(&child, parent))
+		return err == nil && !child.Disabled && (items.HasRows(old) || job.TakesResults(&child, parent))
 	})
 }
 
@@ -148,7 +149,7 @@ const maxMismatches = 6
 func prepareResults(
 	c *gateway.Client, old *orrerypb.ExecutionRecord, r *orrerypb.Repair,
 ) (mismatches []string, err error) {
-	if err := orrery.CheckResults(r.Results); err != nil {
+	if err := job.CheckResults(r.Results); err != nil {
 		return nil, err
 	}
 	view, err := latestJobOf(c, old)
@@ -159,11 +160,11 @@ func prepareResults(
 	if err != nil {
 		return nil, err
 	}
-	job := gateway.DefinitionOf(view)
-	parent := orrery.Parent{
+	j := gateway.DefinitionOf(view)
+	parent := job.Parent{
 		Job:       old.GetJobName(),
-		Execution: orrery.ExecutionID(old.GetId()),
-		Outcome:   orrery.OutcomeSucceeded,
+		Execution: execution.ID(old.GetId()),
+		Outcome:   execution.OutcomeSucceeded,
 	}
 	parent.Results, parent.Sealed = store.MarkedResults(old, r)
 	former, leftOut := store.ResultsOf(old)
@@ -175,23 +176,23 @@ func prepareResults(
 	var secret []string
 	for _, name := range view.GetDependents() {
 		next, err := c.PeekJob(name)
-		if orrery.CodeOf(err) == orrery.NotFound {
+		if check.CodeOf(err) == check.NotFound {
 			continue
 		} else if err != nil {
 			return nil, err
 		}
 		child := gateway.DefinitionOf(next)
-		if child.Scope() == job.Scope() || k.Scope(child.Scope()) == nil { // secret values enter no other defined scope
-			secret = append(secret, child.SecretResults(job.Name)...)
+		if child.Scope() == j.Scope() || k.Scope(child.Scope()) == nil { // secret values enter no other defined scope
+			secret = append(secret, child.SecretResults(j.Name)...)
 		}
-		follows := slices.ContainsFunc(child.Needs, func(n orrery.Need) bool {
-			return n.Job == job.Name && n.On == orrery.NeedSuccess
+		follows := slices.ContainsFunc(child.Needs, func(n job.Need) bool {
+			return n.Job == j.Name && n.On == job.NeedSuccess
 		})
-		root := wire.ToGiven(store.RootValues(&job, old))
+		root := wire.ToGiven(store.RootValues(&j, old))
 		var text string
 		switch {
 		case next.GetState().GetDisabled():
-		case jobs.Followed(&child) == job.Name && items.HasRows(old):
+		case job.Followed(&child) == j.Name && items.HasRows(old):
 			text = describeItemMismatch(child, old, r, root)
 		case follows && len(r.Items) == 0:
 			text = cmp.Or(describeMismatch(child, parent, root), describeDefaults(child, parent, root))
@@ -209,14 +210,14 @@ func prepareResults(
 
 // describeMismatch says what a job lacks in the results of its parent, and what to do about it. It returns "" if
 // they fit.
-func describeMismatch(child orrery.Job, parent orrery.Parent, root orrery.Given) string {
+func describeMismatch(child job.Job, parent job.Parent, root job.Given) string {
 	first := child.CheckParent(parent, root)
 	if first == nil {
 		return ""
 	}
 	var causes, flags []string
 	for _, name := range child.Params.Names() { // a check ends at its first mistake
-		alone := orrery.Job{Name: child.Name, Needs: child.Needs, Params: orrery.Params{name: child.Params[name]}}
+		alone := job.Job{Name: child.Name, Needs: child.Needs, Params: job.Params{name: child.Params[name]}}
 		if err := alone.CheckParent(parent, root); err != nil {
 			causes, flags = append(causes, err.Error()), append(flags, "-p "+name+"=VALUE")
 		}

@@ -6,8 +6,10 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -19,7 +21,7 @@ type noStandings struct {
 
 func (m *noStandings) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 	if r.GetWork() != nil {
-		return nil, orrery.Errorf(orrery.Unavailable, "the standing cannot be read")
+		return nil, check.Errorf(check.Unavailable, "the standing cannot be read")
 	}
 	if r.GetRepair() != nil {
 		m.repairs++
@@ -29,9 +31,9 @@ func (m *noStandings) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.R
 
 func TestNothingIsMarkedAsDoneWithoutItsStanding(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		failed := &orrerypb.ExecutionRecord{Id: 7, JobName: "load", Outcome: uint32(orrery.OutcomeFailed)}
+		failed := &orrerypb.ExecutionRecord{Id: 7, JobName: "load", Outcome: uint32(execution.OutcomeFailed)}
 		m := &noStandings{oneRun: oneRun{record: failed}}
-		who := gateway.Caller{Rights: orrery.Rights{orrery.AllScopes: orrery.RoleAdmin}}
+		who := gateway.Caller{Rights: access.Rights{access.AllScopes: access.RoleAdmin}}
 		c := gateway.New(m, gateway.Options{}).Client(t.Context(), gateway.Request{Caller: who})
 		_, _, err := MarkDone(c, Target{ID: "7"}, Mark{})
 		if err == nil || !strings.Contains(err.Error(), "the standing cannot be read") || m.repairs > 0 {

@@ -5,12 +5,12 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/items"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -37,7 +37,7 @@ func describeTakenOver(old *orrerypb.ExecutionRecord, r *orrerypb.Repair) string
 	}
 	var keys []string
 	for _, slot := range old.GetSlots() {
-		if orrery.Outcome(slot.GetOutcome()) != orrery.OutcomeSucceeded {
+		if execution.Outcome(slot.GetOutcome()) != execution.OutcomeSucceeded {
 			keys = append(keys, store.KeyOf(old, slot))
 		}
 	}
@@ -49,15 +49,15 @@ func describeTakenOver(old *orrerypb.ExecutionRecord, r *orrerypb.Repair) string
 // describeItemMismatch says what a job that follows the items of an execution lacks for the first of those that a
 // repair marks, or returns "".
 func describeItemMismatch(
-	child orrery.Job, old *orrerypb.ExecutionRecord, r *orrerypb.Repair, root orrery.Given,
+	child job.Job, old *orrerypb.ExecutionRecord, r *orrerypb.Repair, root job.Given,
 ) string {
-	child.Each = orrery.Each{} // each item is checked like a run
+	child.Each = job.Each{} // each item is checked like a run
 	for _, row := range rowsOfRepair(old, r.Items) {
-		own := orrery.Given{Values: resultsOfRow(old, row)}.With(orrery.Given{Values: r.Results})
-		parent := orrery.Parent{
+		own := job.Given{Values: resultsOfRow(old, row)}.With(job.Given{Values: r.Results})
+		parent := job.Parent{
 			Job:       old.GetJobName(),
-			Execution: orrery.ExecutionID(old.GetId()),
-			Outcome:   orrery.OutcomeSucceeded,
+			Execution: execution.ID(old.GetId()),
+			Outcome:   execution.OutcomeSucceeded,
 			Results:   own.Values,
 		}
 		if err := child.CheckParent(parent, root); err != nil {
@@ -78,9 +78,9 @@ func resultsOfRow(x *orrerypb.ExecutionRecord, row *orrerypb.ItemRow) map[string
 }
 
 // describeDefaults names the parameters for which a job gets its default after its only parent, or returns "".
-func describeDefaults(child orrery.Job, parent orrery.Parent, root orrery.Given) string {
+func describeDefaults(child job.Job, parent job.Parent, root job.Given) string {
 	names := slices.DeleteFunc(child.Params.Names(), func(name string) bool {
-		return jobs.HandedBy(child.Params, name, root, []orrery.Parent{parent}) != orrery.SourceDefault
+		return job.HandedBy(child.Params, name, root, []job.Parent{parent}) != job.SourceDefault
 	})
 	if len(names) == 0 || len(child.Needs) > 1 {
 		return ""
@@ -93,7 +93,7 @@ func describeDefaults(child orrery.Job, parent orrery.Parent, root orrery.Given)
 // nothing about an execution that a restore has left in doubt, because attempts of that one may be unknown.
 func warnOfUnstarted(c *gateway.Client, old *orrerypb.ExecutionRecord, r *orrerypb.Repair) {
 	rows := slices.DeleteFunc(rowsOfRepair(old, r.Items), func(row *orrerypb.ItemRow) bool { return row.Member != "" })
-	if len(rows) == 0 || r.Skip || orrery.Reason(old.GetReason()) == orrery.ReasonRestored {
+	if len(rows) == 0 || r.Skip || execution.Reason(old.GetReason()) == execution.ReasonRestored {
 		return
 	}
 	c.Warn("", fmt.Sprintf(

@@ -7,11 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -20,7 +21,7 @@ import (
 // Find returns an execution of a job, and the number of the part that id names. The error is NotFound if the job has
 // none with that id, even if the id is malformed, as those of Dkron are.
 func Find(c *gateway.Client, job, id string) (*orrerypb.ExecutionRecord, int, error) {
-	unknown := orrery.Errorf(orrery.NotFound, "job %q has no execution %s", job, id)
+	unknown := check.Errorf(check.NotFound, "job %q has no execution %s", job, id)
 	execution, part, err := api.ParseExecutionID(id)
 	if err != nil {
 		return nil, 0, unknown
@@ -36,7 +37,7 @@ func Find(c *gateway.Client, job, id string) (*orrerypb.ExecutionRecord, int, er
 }
 
 // preferJob returns the execution with an id. If several share it, that is the one with the job's name.
-func preferJob(c *gateway.Client, id orrery.ExecutionID, job string) (*orrerypb.ExecutionRecord, error) {
+func preferJob(c *gateway.Client, id execution.ID, job string) (*orrerypb.ExecutionRecord, error) {
 	record, err := c.Execution(id)
 	if err != nil || record.GetJobName() == job {
 		return record, err
@@ -121,7 +122,7 @@ func Describe(c *gateway.Client, record *orrerypb.ExecutionRecord, id string) ([
 // storedValues returns the values of an execution from the state, or else those that its archived record has.
 func storedValues(c *gateway.Client, record *orrerypb.ExecutionRecord) ([]*orrerypb.Value, error) {
 	values, err := c.Values(record.GetId())
-	if orrery.CodeOf(err) == orrery.NotFound {
+	if check.CodeOf(err) == check.NotFound {
 		return record.GetValues(), nil
 	} else if err != nil {
 		return nil, err
@@ -141,7 +142,7 @@ const (
 
 // childrenOf returns the executions triggered by x that are still in the history.
 func childrenOf(c *gateway.Client, x *orrerypb.ExecutionRecord) (children []api.Child) {
-	if orrery.State(x.GetState()) != orrery.StateClosed {
+	if execution.State(x.GetState()) != execution.StateClosed {
 		return nil
 	}
 	view, err := c.PeekJob(x.GetJobName())
@@ -207,7 +208,7 @@ func Cancel(c *gateway.Client, job, id string) (api.Execution, error) {
 func checkOwnID(c *gateway.Client, record *orrerypb.ExecutionRecord) error {
 	lost, err := c.HasLostID(record)
 	if lost {
-		return orrery.Errorf(orrery.Conflict, "execution %d of %q has ended, and is only in the archive",
+		return check.Errorf(check.Conflict, "execution %d of %q has ended, and is only in the archive",
 			record.Id, record.JobName)
 	}
 	return err
@@ -243,18 +244,18 @@ func cancelItem(c *gateway.Client, record *orrerypb.ExecutionRecord, part int) (
 // cancelledEarlier returns a placeholder for an execution that an earlier try cancelled and that has since left the
 // history. It returns err if the execution exists but belongs to another job.
 func cancelledEarlier(c *gateway.Client, job, id string, err error) (*orrerypb.ExecutionRecord, error) {
-	execution, _, invalid := api.ParseExecutionID(id)
+	executionID, _, invalid := api.ParseExecutionID(id)
 	if invalid != nil {
 		return nil, err
 	}
-	if _, gone := c.PeekExecution(uint64(execution)); orrery.CodeOf(gone) != orrery.NotFound {
+	if _, gone := c.PeekExecution(uint64(executionID)); check.CodeOf(gone) != check.NotFound {
 		return nil, err
 	}
 	return &orrerypb.ExecutionRecord{
-		Id:      uint64(execution),
+		Id:      uint64(executionID),
 		JobName: job,
-		State:   uint32(orrery.StateClosed),
-		Outcome: uint32(orrery.OutcomeCancelled),
+		State:   uint32(execution.StateClosed),
+		Outcome: uint32(execution.OutcomeCancelled),
 	}, nil
 }
 
@@ -273,10 +274,10 @@ func Release(c *gateway.Client, id string) ([]api.Execution, error) {
 // readAfter returns the parts of an execution after a write, which a participle names.
 func readAfter(c *gateway.Client, execution uint64, written string) ([]api.Execution, error) {
 	record, err := c.PeekExecution(execution)
-	if orrery.CodeOf(err) == orrery.NotFound { // it has ended, and left the history
+	if check.CodeOf(err) == check.NotFound { // it has ended, and left the history
 		return []api.Execution{}, nil
 	} else if err != nil {
-		return nil, orrery.Errorf(orrery.Unknown, "execution %d was %s, but could not be read afterwards: %v",
+		return nil, check.Errorf(check.Unknown, "execution %d was %s, but could not be read afterwards: %v",
 			execution, written, err)
 	}
 	return api.FromExecution(record), nil

@@ -3,9 +3,9 @@ package runs
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // An export is collected in memory, as its columns depend on all rows, and so that an error leaves no partial file.
@@ -48,7 +48,7 @@ func collectPages(
 		}
 		isSlow := page.More != 0 && time.Since(began) > maxExportTime
 		if len(all) > maxExportRows || size > maxExportBytes || isSlow {
-			return nil, completeSince, orrery.Invalidf("the list exceeds %d rows, %d MiB or %s of searching: "+
+			return nil, completeSince, check.Invalidf("the list exceeds %d rows, %d MiB or %s of searching: "+
 				"choose a job or a shorter period, or use orrery execution list -o csv",
 				maxExportRows, maxExportBytes>>20, maxExportTime)
 		}

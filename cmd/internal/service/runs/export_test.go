@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 func TestAnExportIsWholeOrRefused(t *testing.T) {
@@ -25,7 +25,7 @@ func TestAnExportIsWholeOrRefused(t *testing.T) {
 		t.Errorf("of three pages: %d rows, %+v, %v", len(all), since, err)
 	}
 	all, _, err = collectPages(pages(maxExportRows/exportPage + 1))
-	if orrery.CodeOf(err) != orrery.Invalid || all != nil {
+	if check.CodeOf(err) != check.Invalid || all != nil {
 		t.Errorf("of too many pages: %d rows, %v", len(all), err)
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -39,7 +39,7 @@ func TestARecordIsReadOnceForAllItsItems(t *testing.T) {
 		var f Finder
 		wantReads := func(when, scope string, attempt, want int) {
 			t.Helper()
-			who := gateway.Caller{Rights: orrery.Rights{scope: orrery.RoleRead}}
+			who := gateway.Caller{Rights: access.Rights{scope: access.RoleRead}}
 			c := gateway.New(m, gateway.Options{}).Client(t.Context(), gateway.Request{Caller: who})
 			m.reads = 0
 			for i := range m.record.Slots {

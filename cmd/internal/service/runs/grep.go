@@ -9,9 +9,9 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 const (
@@ -23,7 +23,7 @@ const (
 // ParsePattern parses a regular expression for [Grep]. The error is Invalid.
 func ParsePattern(text string, ignoreCase bool) (*regexp.Regexp, error) {
 	if text == "" || len(text) > maxPattern {
-		return nil, orrery.Invalidf("grep: %d bytes: expected a regular expression of 1 to %d, such as 'ERROR|timeout'",
+		return nil, check.Invalidf("grep: %d bytes: expected a regular expression of 1 to %d, such as 'ERROR|timeout'",
 			len(text), maxPattern)
 	}
 	pattern, err := regexp.Compile(text)
@@ -31,7 +31,7 @@ func ParsePattern(text string, ignoreCase bool) (*regexp.Regexp, error) {
 		pattern, err = regexp.Compile("(?i)" + text)
 	}
 	if err != nil {
-		return nil, orrery.Invalidf(
+		return nil, check.Invalidf(
 			`grep: %v; expected a regular expression, with \ before any of .+*?()|[]{}^$ that stands for itself`,
 			err,
 		)

@@ -7,9 +7,12 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -25,14 +28,14 @@ func Grid(c *gateway.Client, name string, limit int) (api.ChainRuns, error) {
 		return api.ChainRuns{}, err
 	}
 	links, waits := linksWithin(jobs)
-	depths, before := orrery.Depths(links), upstream(name, links)
+	depths, before := job.Depths(links), upstream(name, links)
 	grid := api.ChainRuns{Jobs: []api.ChainRow{}, Runs: []api.ChainRun{}, Cut: cut, ByDate: waits}
 	columns := map[columnKey]*column{}
 	for _, view := range jobs {
 		job := view.GetState().GetName()
 		// Twice as many, because a job may also run manually or on its own schedule.
 		records, total, err := c.Executions(&orrerypb.ListExecutionsRequest{Job: job}, gateway.Range{End: 2 * limit})
-		if orrery.CodeOf(err) == orrery.NotFound { // deleted meanwhile
+		if check.CodeOf(err) == check.NotFound { // deleted meanwhile
 			continue
 		}
 		if err != nil {
@@ -69,13 +72,13 @@ func Grid(c *gateway.Client, name string, limit int) (api.ChainRuns, error) {
 
 // columnKey is what the executions of a column share: a date, or else a root.
 type columnKey struct {
-	date orrery.Date
+	date schedule.Date
 	root uint64
 }
 
 func keyOf(x *orrerypb.ExecutionRecord, byDate bool) columnKey {
 	if byDate && x.GetDate() != 0 {
-		return columnKey{date: orrery.Date(x.GetDate())}
+		return columnKey{date: schedule.Date(x.GetDate())}
 	}
 	return columnKey{root: x.GetRoot()}
 }
@@ -97,8 +100,8 @@ func (c *column) add(job string, x *orrerypb.ExecutionRecord) {
 	c.root = min(c.root, x.GetRoot())
 	c.createdNs = min(c.createdNs, x.GetCreatedNs())
 	switch cell, taken := c.cells[job]; {
-	case taken && orrery.Outcome(x.GetOutcome()) == orrery.OutcomeSkipped:
-	case taken && cell.State != orrery.OutcomeSkipped.String():
+	case taken && execution.Outcome(x.GetOutcome()) == execution.OutcomeSkipped:
+	case taken && cell.State != execution.OutcomeSkipped.String():
 		cell.Earlier++
 		c.cells[job] = cell
 	default:
@@ -106,7 +109,7 @@ func (c *column) add(job string, x *orrerypb.ExecutionRecord) {
 	}
 }
 
-func (c *column) run(date orrery.Date) api.ChainRun {
+func (c *column) run(date schedule.Date) api.ChainRun {
 	run := api.ChainRun{Root: strconv.FormatUint(c.root, 10), At: wire.Time(c.createdNs), Executions: c.cells}
 	if date != 0 {
 		run.Date = date.String()
@@ -151,10 +154,10 @@ func knownSince(view *orrerypb.JobView, records []*orrerypb.ExecutionRecord, tot
 	var oldest int64 // ignores skips, which have a separate history, and failures from before the cut
 	var counted uint64
 	for _, x := range records {
-		switch orrery.Outcome(x.GetOutcome()) {
-		case orrery.OutcomeSkipped:
+		switch execution.Outcome(x.GetOutcome()) {
+		case execution.OutcomeSkipped:
 			continue
-		case orrery.OutcomeSucceeded, orrery.OutcomeFailed, orrery.OutcomeLost:
+		case execution.OutcomeSucceeded, execution.OutcomeFailed, execution.OutcomeLost:
 			counted += uint64(max(1, len(x.GetSlots())))
 		}
 		if x.GetCreatedNs() >= cut {
@@ -173,8 +176,8 @@ func knownSince(view *orrerypb.JobView, records []*orrerypb.ExecutionRecord, tot
 // cellOf summarizes an execution. If it has several slots, it uses the one that decided the outcome.
 func cellOf(x *orrerypb.ExecutionRecord) api.ChainCell {
 	parts := api.FromExecution(x)
-	decides := func(part api.Execution) bool { return part.State == orrery.Outcome(x.GetOutcome()).String() }
-	if orrery.Outcome(x.GetOutcome()) == orrery.OutcomeNone {
+	decides := func(part api.Execution) bool { return part.State == execution.Outcome(x.GetOutcome()).String() }
+	if execution.Outcome(x.GetOutcome()) == execution.OutcomeNone {
 		decides = func(part api.Execution) bool { return !part.Closed() }
 	}
 	part := parts[max(0, slices.IndexFunc(parts, decides))]

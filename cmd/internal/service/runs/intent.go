@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -46,7 +46,7 @@ func (w Wish) ask(c *gateway.Client, way work.Way, question *orrerypb.WorkReques
 // work, as for a missing job or execution.
 func latestStanding(c *gateway.Client, question *orrerypb.WorkRequest) (*orrerypb.Standing, error) {
 	standing, err := c.Linearizable().Work(question)
-	if orrery.CodeOf(err) == orrery.NotFound {
+	if check.CodeOf(err) == check.NotFound {
 		return nil, nil
 	}
 	return standing, err
@@ -62,7 +62,7 @@ func decide(standing *orrerypb.Standing, request work.Request) error {
 	if refusal.NeedsAgain {
 		override = api.OverrideAgain
 	}
-	return &gateway.Refusal{Cause: orrery.Errorf(orrery.Conflict, "%v", refusal), Override: override}
+	return &gateway.Refusal{Cause: check.Errorf(check.Conflict, "%v", refusal), Override: override}
 }
 
 // addTo adds the wish to a command, so that the state can decide again when it applies the command.

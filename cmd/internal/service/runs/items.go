@@ -7,9 +7,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -37,7 +38,7 @@ func itemStates(words []string) (states []string, err error) {
 	for _, word := range words {
 		state := api.StatesOf(word)[0] // an item is waiting only while it is queued
 		if !slices.Contains(byUrgency, state) && !slices.Contains(onlyOfItems, state) {
-			return nil, orrery.Invalidf("state %q: expected any of %s", word, strings.Join(byUrgency, ", "))
+			return nil, check.Invalidf("state %q: expected any of %s", word, strings.Join(byUrgency, ", "))
 		}
 		states = append(states, state)
 	}
@@ -116,7 +117,7 @@ func withSlots(c *gateway.Client, r *orrerypb.ExecutionRecord) (*orrerypb.Execut
 		return r, nil
 	}
 	full, err := c.PeekExecution(r.GetId())
-	if orrery.CodeOf(err) == orrery.NotFound {
+	if check.CodeOf(err) == check.NotFound {
 		return r, nil
 	} else if err != nil {
 		return nil, err
@@ -138,8 +139,8 @@ func ranOn(r *orrerypb.ExecutionRecord, member string) bool {
 // outcomesWithItems returns the outcomes that an execution can have if one of its items has one of the given ones.
 // Without any, it allows all.
 func outcomesWithItems(outcomes []uint32) []uint32 {
-	for _, o := range []orrery.Outcome{
-		orrery.OutcomeNone, orrery.OutcomeFailed, orrery.OutcomeLost, orrery.OutcomeCancelled,
+	for _, o := range []execution.Outcome{
+		execution.OutcomeNone, execution.OutcomeFailed, execution.OutcomeLost, execution.OutcomeCancelled,
 	} {
 		if len(outcomes) > 0 && !slices.Contains(outcomes, uint32(o)) {
 			outcomes = append(outcomes, uint32(o))

@@ -4,10 +4,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -32,16 +33,16 @@ func (f Filter) hides(x api.Execution) bool {
 }
 
 // executionStates maps the names of states to outcomes; open executions have none.
-var executionStates = map[string]orrery.Outcome{
+var executionStates = map[string]execution.Outcome{
 	"queued":     0,
 	"running":    0,
 	"backoff":    0,
 	"cancelling": 0,
-	"succeeded":  orrery.OutcomeSucceeded,
-	"failed":     orrery.OutcomeFailed,
-	"lost":       orrery.OutcomeLost,
-	"cancelled":  orrery.OutcomeCancelled,
-	"skipped":    orrery.OutcomeSkipped,
+	"succeeded":  execution.OutcomeSucceeded,
+	"failed":     execution.OutcomeFailed,
+	"lost":       execution.OutcomeLost,
+	"cancelled":  execution.OutcomeCancelled,
+	"skipped":    execution.OutcomeSkipped,
 }
 
 // Page is a range of a sorted list.
@@ -64,10 +65,10 @@ func List(c *gateway.Client, p Page) (all []api.Execution, total int, err error)
 	if p.State != "" {
 		outcome, known := executionStates[states[0]]
 		if !known {
-			return nil, 0, orrery.Invalidf("state %q: expected queued, running, backoff, cancelling, succeeded, failed, lost, cancelled or skipped", p.State)
+			return nil, 0, check.Invalidf("state %q: expected queued, running, backoff, cancelling, succeeded, failed, lost, cancelled or skipped", p.State)
 		}
 		req.Outcome = uint32(outcome)
-		req.Open = outcome == orrery.OutcomeNone
+		req.Open = outcome == execution.OutcomeNone
 	}
 	storeFilters, read := !req.Open && p.Waiting, gateway.All
 	if storeFilters { // so it can also page the list
@@ -88,7 +89,7 @@ func List(c *gateway.Client, p Page) (all []api.Execution, total int, err error)
 	}
 	if !storeFilters {
 		if p.Start > total {
-			return nil, 0, orrery.Invalidf("_start %d: expected at most %d, the number found", p.Start, total)
+			return nil, 0, check.Invalidf("_start %d: expected at most %d, the number found", p.Start, total)
 		}
 		all = all[p.Start:min(p.End, total)]
 	}
@@ -103,7 +104,7 @@ func MissingFrom(c *gateway.Client, p Page, warn bool) (gateway.Missing, error) 
 	outcome := executionStates[api.StatesOf(p.State)[0]]
 	req.Real = !p.Skipped
 	req.Outcome = uint32(outcome)
-	req.Open = p.State != "" && outcome == orrery.OutcomeNone
+	req.Open = p.State != "" && outcome == execution.OutcomeNone
 	since, err := c.CompleteSince(req)
 	if err != nil || req.Open {
 		return gateway.Missing{}, err

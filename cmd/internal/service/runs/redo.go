@@ -3,9 +3,9 @@ package runs
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -21,7 +21,8 @@ func Redo(
 	wish.addTo(r)
 	t := Target{ID: id}
 	old, invalid := t.prepare(c, r)
-	if orrery.Outcome(old.GetOutcome()) == orrery.OutcomeSucceeded && old.RepairedBy == 0 { // the leader refuses others
+	if execution.Outcome(old.GetOutcome()) == execution.OutcomeSucceeded &&
+		old.RepairedBy == 0 { // the leader refuses others
 		r.Values, invalid = valuesOfRetry(c, old, splitLater(c, old, r, changed))
 		if invalid == nil && !confirmed {
 			invalid = askOfRedo(c, old, r)

@@ -3,9 +3,10 @@ package runs
 import (
 	"cmp"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -22,7 +23,7 @@ func Retry(
 	changed = splitLater(c, old, r, changed)
 	switch {
 	case mayRepair(old, r) && succeededInArchive(c, old):
-		invalid = orrery.Errorf(orrery.Conflict, "according to the archive, execution %d has succeeded, "+
+		invalid = check.Errorf(check.Conflict, "according to the archive, execution %d has succeeded, "+
 			"so a retry would repeat its work; if you want that, use orrery job run %s", old.Id, old.JobName)
 	case mayRepair(old, r):
 		r.Values, invalid = valuesOfItems(c, old, r, changed)
@@ -46,7 +47,7 @@ func Retry(
 	if mayRepair(old, r) && len(r.Items) == 0 {
 		warnOfItems(c, old, changed)
 	}
-	if orrery.Outcome(old.GetOutcome()) == orrery.OutcomeSucceeded && len(r.Items) == 0 {
+	if execution.Outcome(old.GetOutcome()) == execution.OutcomeSucceeded && len(r.Items) == 0 {
 		warnOfDismissed(c, old, done.GetExecution())
 	}
 	return parts, done, nil
@@ -54,11 +55,11 @@ func Retry(
 
 // succeededInArchive reports whether a restore or a recovery has cancelled a run whose success it could not read.
 func succeededInArchive(c *gateway.Client, x *orrerypb.ExecutionRecord) bool {
-	if orrery.Reason(x.GetReason()) != orrery.ReasonRestored {
+	if execution.Reason(x.GetReason()) != execution.ReasonRestored {
 		return false
 	}
-	ended, _ := c.Execution(orrery.ExecutionID(x.Id)) // it warns if the archive is away
-	return orrery.Outcome(ended.GetOutcome()) == orrery.OutcomeSucceeded
+	ended, _ := c.Execution(execution.ID(x.Id)) // it warns if the archive is away
+	return execution.Outcome(ended.GetOutcome()) == execution.OutcomeSucceeded
 }
 
 // RetryBooking is Retry for the last run of a booking, which may have left the history.
@@ -76,7 +77,7 @@ func RetryBooking(
 		Given:   b.GetValues(),
 	}
 	if b.GetHeld() { // a restore has ended the execution that stands for it
-		last.Id, last.Outcome = b.Continues, uint32(orrery.OutcomeCancelled)
+		last.Id, last.Outcome = b.Continues, uint32(execution.OutcomeCancelled)
 	}
 	if invalid == nil && needsRepair(last) {
 		r.Values, invalid = valuesOfBooking(c, b, last, r, changed)
@@ -112,9 +113,9 @@ func valuesOfBooking(
 }
 
 func needsRepair(x *orrerypb.ExecutionRecord) bool {
-	outcome := orrery.Outcome(x.GetOutcome())
-	return x.GetId() != 0 && outcome != orrery.OutcomeNone &&
-		outcome != orrery.OutcomeSucceeded && x.GetRepairedBy() == 0
+	outcome := execution.Outcome(x.GetOutcome())
+	return x.GetId() != 0 && outcome != execution.OutcomeNone &&
+		outcome != execution.OutcomeSucceeded && x.GetRepairedBy() == 0
 }
 
 func repair(c *gateway.Client, r *orrerypb.Repair) (parts []api.Execution, done gateway.Written, err error) {
@@ -128,11 +129,11 @@ func repair(c *gateway.Client, r *orrerypb.Repair) (parts []api.Execution, done 
 		return nil, gateway.Written{}, err
 	}
 	record, err := c.PeekExecution(done.GetExecution())
-	if orrery.CodeOf(err) == orrery.NotFound { // it has left the history since
+	if check.CodeOf(err) == check.NotFound { // it has left the history since
 		record = createdRepair(r, done.GetExecution())
 	} else if err != nil {
-		return nil, done, orrery.Errorf(
-			orrery.Unknown, "the repair is execution %d, which could not be read afterwards: %v",
+		return nil, done, check.Errorf(
+			check.Unknown, "the repair is execution %d, which could not be read afterwards: %v",
 			done.GetExecution(), err,
 		)
 	}
@@ -144,13 +145,13 @@ func createdRepair(r *orrerypb.Repair, id uint64) *orrerypb.ExecutionRecord {
 	record := &orrerypb.ExecutionRecord{
 		Id:      id,
 		JobName: r.Job,
-		Cause:   uint32(orrery.CauseRepair),
-		State:   uint32(orrery.StateQueued),
+		Cause:   uint32(execution.CauseRepair),
+		State:   uint32(execution.StateQueued),
 		Ready:   true,
 	}
 	if r.Done {
-		record.State = uint32(orrery.StateClosed)
-		record.Outcome = uint32(orrery.OutcomeSucceeded)
+		record.State = uint32(execution.StateClosed)
+		record.Outcome = uint32(execution.OutcomeSucceeded)
 		record.Marked = true
 	}
 	return record

@@ -7,10 +7,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/work"
@@ -25,8 +26,8 @@ func readArchived(c *gateway.Client, r *orrerypb.Repair) (*orrerypb.ExecutionRec
 	if err != nil || r.Redo || len(r.Items) > 0 || !settings.Has(feature.ArchivedRepairs) {
 		return nil, err
 	}
-	x, err := c.Execution(orrery.ExecutionID(r.Execution))
-	if orrery.CodeOf(err) == orrery.NotFound {
+	x, err := c.Execution(execution.ID(r.Execution))
+	if check.CodeOf(err) == check.NotFound {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
@@ -45,10 +46,10 @@ func readArchived(c *gateway.Client, r *orrerypb.Repair) (*orrerypb.ExecutionRec
 // what happened while the history still had x. The error is Unavailable if later executions cannot be read.
 func addSequel(c *gateway.Client, x *orrerypb.ExecutionRecord) error {
 	repairs := func(later *orrerypb.ExecutionRecord) bool {
-		return later.Repairs == x.Id && orrery.Reason(later.Reason) != orrery.ReasonResumed
+		return later.Repairs == x.Id && execution.Reason(later.Reason) != execution.ReasonResumed
 	}
 	doesWork := func(later *orrerypb.ExecutionRecord) bool {
-		return orrery.Outcome(later.Outcome) == orrery.OutcomeSucceeded && !later.PartOfList &&
+		return execution.Outcome(later.Outcome) == execution.OutcomeSucceeded && !later.PartOfList &&
 			work.KeyOf(later).Covers(work.KeyOf(x))
 	}
 	q := archive.Query{MinID: x.Id + 1, From: wire.Time(x.CreatedNs), Limit: sequelsPerPage}
@@ -62,7 +63,7 @@ func addSequel(c *gateway.Client, x *orrerypb.ExecutionRecord) error {
 			return err
 		}
 		if page.Away != nil || len(page.Unreadable) > 0 {
-			return orrery.Errorf(orrery.Unavailable, "execution %d is only in the archive, "+
+			return check.Errorf(check.Unavailable, "execution %d is only in the archive, "+
 				"which cannot be read completely to check whether its work has been done since: %s",
 				x.Id, strings.Join(page.Warnings(), "; "))
 		}
@@ -97,9 +98,9 @@ func askOfParents(c *gateway.Client, r *orrerypb.Repair) error {
 	job := gateway.DefinitionOf(view)
 	isNeeded := func(p *orrerypb.Parent) bool { return p.Several || gateway.TakesUnarchived(job, p.Job) }
 	if slices.ContainsFunc(x.Parents, isNeeded) {
-		return orrery.Errorf(orrery.Conflict, "execution %d is only in the archive, which lacks the output, items or "+
+		return check.Errorf(check.Conflict, "execution %d is only in the archive, which lacks the output, items or "+
 			"secret results that it takes from the jobs before it; use orrery job run %s", x.Id, cmp.Or(job.Name, x.JobName))
 	}
-	return &gateway.Refusal{Override: api.OverrideConfirmed, Cause: orrery.Errorf(orrery.Conflict,
+	return &gateway.Refusal{Override: api.OverrideConfirmed, Cause: check.Errorf(check.Conflict,
 		"execution %d is only in the archive, so $ORRERY_PARENT_OUTPUT would be empty in its retry", r.Execution)}
 }

@@ -8,10 +8,12 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -31,7 +33,7 @@ func valuesOfItems(
 	case own == nil:
 		return valuesOfRetry(c, old, changed)
 	case len(r.Items) > len(rows):
-		return nil, orrery.Errorf(orrery.Conflict,
+		return nil, check.Errorf(check.Conflict,
 			"%s last ran with corrected values; retry the other items separately", api.ListItems(rows))
 	case len(r.Items) == 0:
 		for _, row := range rows {
@@ -95,7 +97,7 @@ func valuesOfRetry(
 	var body *orrerypb.Body
 	if key := store.BookingKeyOf(old); key != "" {
 		b, err := c.LatestBooking(old.GetJobName(), key)
-		if err != nil && orrery.CodeOf(err) != orrery.NotFound {
+		if err != nil && check.CodeOf(err) != check.NotFound {
 			return nil, err
 		}
 		if b.GetExecution() == old.GetId() {
@@ -119,26 +121,26 @@ func readAgain(
 	if err != nil {
 		return nil, err
 	}
-	job := gateway.DefinitionOf(view)
-	if err := job.Params.CheckNames(orrery.Given{Values: changed}); err != nil {
+	j := gateway.DefinitionOf(view)
+	if err := j.Params.CheckNames(job.Given{Values: changed}); err != nil {
 		return nil, err
 	}
-	kept, plain := job.Params.Declared(former), map[string]string{}
+	kept, plain := j.Params.Declared(former), map[string]string{}
 	content, lost := c.OpenBody(body)
 	if lost == nil {
-		if plain, err = job.Params.ExtractWith(content, kept.With(orrery.Given{Values: changed})); err != nil {
+		if plain, err = j.Params.ExtractWith(content, kept.With(job.Given{Values: changed})); err != nil {
 			return nil, err
 		}
 	}
-	plain = orrery.Given{Values: plain}.With(orrery.Given{Values: changed}).Values
-	err = checkRetry(c, job, old, kept.With(orrery.Given{Values: plain}))
-	if lost != nil && former.Unfit() != "" && (err != nil || (len(changed) == 0 && len(job.Params) > 0)) {
-		return nil, orrery.Invalidf("execution %d: %v; %v: give the values yourself",
+	plain = job.Given{Values: plain}.With(job.Given{Values: changed}).Values
+	err = checkRetry(c, j, old, kept.With(job.Given{Values: plain}))
+	if lost != nil && former.Unfit() != "" && (err != nil || (len(changed) == 0 && len(j.Params) > 0)) {
+		return nil, check.Invalidf("execution %d: %v; %v: give the values yourself",
 			old.GetId(), cmp.Or(err, errors.New(former.Unfit())), lost)
 	} else if err != nil {
 		return nil, err
 	}
-	sealed, err := c.SealUnchecked(job.Params, plain)
+	sealed, err := c.SealUnchecked(j.Params, plain)
 	values := cmp.Or(wire.FromGiven(kept.With(sealed)), &orrerypb.Values{})
 	values.Withheld = slices.DeleteFunc(slices.Clone(shared.GetWithheld()), func(name string) bool {
 		_, given := plain[name]
@@ -169,29 +171,29 @@ func latestJobOf(c *gateway.Client, x *orrerypb.ExecutionRecord) (*orrerypb.JobV
 // checkRetry returns the error that the given values would cause in a retry of old. The retry may get other parent
 // executions than old had, for example if a failed parent has been repaired. Only the store knows the results of those
 // parents, so in that case only the parameters with a given value are checked.
-func checkRetry(c *gateway.Client, job orrery.Job, old *orrerypb.ExecutionRecord, given orrery.Given) error {
+func checkRetry(c *gateway.Client, j job.Job, old *orrerypb.ExecutionRecord, given job.Given) error {
 	retry := &orrerypb.ExecutionRecord{
 		Given:     wire.FromGiven(given),
 		Inherited: old.GetInherited(),
-		Parents:   currentParents(c, job, old),
+		Parents:   currentParents(c, j, old),
 	}
-	if mayGetOtherParents(c, job, retry.Parents) {
-		job.Params = maps.Clone(job.Params)
-		maps.DeleteFunc(job.Params, func(name string, _ orrery.Param) bool {
+	if mayGetOtherParents(c, j, retry.Parents) {
+		j.Params = maps.Clone(j.Params)
+		maps.DeleteFunc(j.Params, func(name string, _ job.Param) bool {
 			_, isGiven := given.Values[name]
 			return !isGiven && given.Sealed[name] == nil
 		})
 	}
-	_, err := store.ValuesOf(&job, retry)
+	_, err := store.ValuesOf(&j, retry)
 	return err
 }
 
 // mayGetOtherParents reports whether a job needs more than the parents of one of its executions, or one of those may
 // have ended again.
-func mayGetOtherParents(c *gateway.Client, job orrery.Job, parents []*orrerypb.Parent) bool {
-	return len(parents) > 0 && slices.ContainsFunc(job.Needs, func(need orrery.Need) bool {
+func mayGetOtherParents(c *gateway.Client, j job.Job, parents []*orrerypb.Parent) bool {
+	return len(parents) > 0 && slices.ContainsFunc(j.Needs, func(need job.Need) bool {
 		i := slices.IndexFunc(parents, func(p *orrerypb.Parent) bool { return p.GetJob() == need.Job })
-		if i < 0 || orrery.Outcome(parents[i].GetOutcome()) == orrery.OutcomeSucceeded {
+		if i < 0 || execution.Outcome(parents[i].GetOutcome()) == execution.OutcomeSucceeded {
 			return i < 0
 		}
 		now, err := c.PeekExecution(parents[i].GetExecution())
@@ -200,7 +202,7 @@ func mayGetOtherParents(c *gateway.Client, job orrery.Job, parents []*orrerypb.P
 }
 
 // currentParents returns the parents of an execution of a job under the names that their jobs have now.
-func currentParents(c *gateway.Client, job orrery.Job, x *orrerypb.ExecutionRecord) []*orrerypb.Parent {
+func currentParents(c *gateway.Client, job job.Job, x *orrerypb.ExecutionRecord) []*orrerypb.Parent {
 	var needed []*orrerypb.JobState
 	for _, need := range job.Needs {
 		if view, err := c.PeekJob(need.Job); err == nil {

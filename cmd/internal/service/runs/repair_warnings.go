@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -70,7 +70,7 @@ func countSucceeded(x *orrerypb.ExecutionRecord) int {
 	}
 	n := max(0, int(x.GetTotal())-max(len(x.GetSlots()), len(x.GetRerun())))
 	for _, slot := range x.GetSlots() {
-		if orrery.Outcome(slot.GetOutcome()) == orrery.OutcomeSucceeded {
+		if execution.Outcome(slot.GetOutcome()) == execution.OutcomeSucceeded {
 			n++
 		}
 	}

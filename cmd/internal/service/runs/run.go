@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/pauses"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -57,14 +59,14 @@ func Start(c *gateway.Client, r Request) (done gateway.Written, before *orrerypb
 	}
 	done, err = c.Unless(invalid).Run(run)
 	if before == nil {
-		before = done.ViewOf(orrery.Job{Name: r.Job})
+		before = done.ViewOf(job.Job{Name: r.Job})
 	}
 	if err != nil {
 		return done, before, err
 	}
 	v.warn(c)
 	if work.StateOf(v.standing) == work.Undone && run.Date != 0 && len(run.Values.GetPlain())+len(r.Items) == 0 {
-		skipDueFor(c, before, orrery.Date(run.Date))
+		skipDueFor(c, before, schedule.Date(run.Date))
 	}
 	if before.GetState().GetOpen() > 0 {
 		warnIfSkipped(c, done.GetExecution())
@@ -78,7 +80,7 @@ func Start(c *gateway.Client, r Request) (done gateway.Written, before *orrerypb
 
 // skipDueFor follows a manual run that does the owed work of a date. An edit may have given the job a new due time for
 // that date, which would do the work again.
-func skipDueFor(c *gateway.Client, view *orrerypb.JobView, date orrery.Date) {
+func skipDueFor(c *gateway.Client, view *orrerypb.JobView, date schedule.Date) {
 	k, _ := c.Catalog() // without it, a schedule with a calendar is not read
 	job, times, err := k.Schedule(view)
 	if err != nil || job.Disabled {
@@ -99,8 +101,8 @@ func skipDueFor(c *gateway.Client, view *orrerypb.JobView, date orrery.Date) {
 // warnIfSkipped warns if a new execution was skipped at once, as happens with overlap: skip.
 func warnIfSkipped(c *gateway.Client, id uint64) {
 	x, _ := c.PeekExecution(id) // without it, there is no warning
-	if orrery.Outcome(x.GetOutcome()) == orrery.OutcomeSkipped {
-		c.Warn("", fmt.Sprintf("Execution %d was skipped, and will not run: %s.", id, api.DescribeReason(orrery.Reason(x.Reason), "")))
+	if execution.Outcome(x.GetOutcome()) == execution.OutcomeSkipped {
+		c.Warn("", fmt.Sprintf("Execution %d was skipped, and will not run: %s.", id, api.DescribeReason(execution.Reason(x.Reason), "")))
 	}
 }
 
@@ -116,7 +118,7 @@ func askOfRun(c *gateway.Client, view *orrerypb.JobView, run *orrerypb.RunReques
 	return wish.ask(c, work.NewRun, &orrerypb.WorkRequest{Run: manual})
 }
 
-func seal(c *gateway.Client, params orrery.Params, read Values) (*orrerypb.Values, error) {
+func seal(c *gateway.Client, params job.Params, read Values) (*orrerypb.Values, error) {
 	values, err := read()
 	if err != nil {
 		return nil, err
@@ -126,32 +128,32 @@ func seal(c *gateway.Client, params orrery.Params, read Values) (*orrerypb.Value
 
 // parseDate parses the value of a field or parameter.
 func parseDate(field, text string) (int32, error) {
-	date, err := orrery.ParseDate(text)
+	date, err := schedule.ParseDate(text)
 	if err != nil {
-		return 0, orrery.Invalidf("%s %v", field, err)
+		return 0, check.Invalidf("%s %v", field, err)
 	}
 	return int32(date), nil
 }
 
 // Await waits at most d for an execution to end, and calls waiting at least once a second until then. It returns the
 // outcome, or none if the time is up or the execution has left the history.
-func Await(c *gateway.Client, id uint64, d time.Duration, waiting func()) (orrery.Outcome, error) {
+func Await(c *gateway.Client, id uint64, d time.Duration, waiting func()) (execution.Outcome, error) {
 	end := time.Now().Add(d)
 	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second) {
 		record, err := c.PeekExecution(id)
 		switch {
-		case orrery.CodeOf(err) == orrery.NotFound:
-			return orrery.OutcomeNone, nil
+		case check.CodeOf(err) == check.NotFound:
+			return execution.OutcomeNone, nil
 		case err != nil:
-			return orrery.OutcomeNone, err
-		case orrery.State(record.GetState()) == orrery.StateClosed:
-			return orrery.Outcome(record.GetOutcome()), nil
+			return execution.OutcomeNone, err
+		case execution.State(record.GetState()) == execution.StateClosed:
+			return execution.Outcome(record.GetOutcome()), nil
 		case !time.Now().Before(end):
-			return orrery.OutcomeNone, nil
+			return execution.OutcomeNone, nil
 		}
 		waiting()
 		if err := c.Sleep(min(pause, time.Until(end))); err != nil {
-			return orrery.OutcomeNone, orrery.Errorf(orrery.Unknown, "%v", err)
+			return execution.OutcomeNone, check.Errorf(check.Unknown, "%v", err)
 		}
 	}
 }

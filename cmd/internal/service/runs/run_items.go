@@ -6,10 +6,11 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -29,7 +30,7 @@ func StartItems(c *gateway.Client, job string, r api.ItemRun, wish Wish) ([]api.
 }
 
 // withList adds the chosen items to some values, as the parameter with a job's list, if that is required.
-func withList(job orrery.Job, names []string, read Values) Values {
+func withList(job job.Job, names []string, read Values) Values {
 	if p, isParam := job.Params[job.Each.From]; !isParam || p.Default != nil {
 		return read
 	}
@@ -57,7 +58,7 @@ func checkMembers(c *gateway.Client, view *orrerypb.JobView, names []string) err
 		return err
 	}
 	where := catalog.Placement(&job)
-	if !job.FansOut() && where.Targets != orrery.TargetsAll {
+	if !job.FansOut() && where.Targets != placement.TargetsAll {
 		return nil // the state refuses it
 	}
 	matching := map[string]api.Member{}
@@ -69,7 +70,7 @@ func checkMembers(c *gateway.Client, view *orrerypb.JobView, names []string) err
 	for _, name := range names {
 		m, matches := matching[name]
 		if !matches {
-			return orrery.Invalidf("item %s: expected a member that job %q matches: %s",
+			return check.Invalidf("item %s: expected a member that job %q matches: %s",
 				check.Quote(name), job.Name, cmp.Or(api.ListNames(slices.Sorted(maps.Keys(matching))), "there is none"))
 		}
 		if m.Status != api.MemberAlive || m.Draining {
@@ -91,7 +92,7 @@ func checkHasList(c *gateway.Client, view *orrerypb.JobView, r Request) error {
 		return nil
 	}
 	job := gateway.DefinitionOf(view)
-	err := orrery.Invalidf("job %q takes its items from %s, so an execution by itself has none: "+
+	err := check.Invalidf("job %q takes its items from %s, so an execution by itself has none: "+
 		"repeat what has failed with orrery job retry %[1]s, name items with orrery job run %[1]s --item NAME and -p for their values, "+
 		"or run the first job of its chain", job.Name, job.Each.From)
 	if r.Strict {
@@ -105,6 +106,6 @@ func takesListFromParent(view *orrerypb.JobView) bool {
 	if view.GetRecord().GetJob().GetEach().GetFrom() == "" {
 		return false
 	}
-	job := gateway.DefinitionOf(view)
-	return slices.ContainsFunc(job.Needs, func(n orrery.Need) bool { return orrery.TakesList(job, n.Job) })
+	j := gateway.DefinitionOf(view)
+	return slices.ContainsFunc(j.Needs, func(n job.Need) bool { return job.TakesList(j, n.Job) })
 }

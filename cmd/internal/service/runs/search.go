@@ -7,10 +7,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -78,7 +80,7 @@ func (q Query) search(c *gateway.Client) (list api.ExecutionList, err error) {
 	}
 	kept, err := q.searchState(c, req)
 	switch {
-	case orrery.CodeOf(err) == orrery.NotFound && !req.Open && !q.NoArchive:
+	case check.CodeOf(err) == check.NotFound && !req.Open && !q.NoArchive:
 		return q.searchDeletedJob(c, err)
 	case err != nil:
 		return list, err
@@ -109,7 +111,7 @@ func (q Query) searchState(c *gateway.Client, req *orrerypb.ListExecutionsReques
 	}
 	for ; !full(); scanned += gateway.ScanPerRequest {
 		req.Limit = uint64(min(q.Limit-len(records), gateway.PageSize))
-		if slices.Contains(req.Outcomes, uint32(orrery.OutcomeNone)) ||
+		if slices.Contains(req.Outcomes, uint32(execution.OutcomeNone)) ||
 			q.Text != "" || len(q.Params) > 0 || q.Item != "" || q.Jobs != "" || q.only != nil {
 			req.Limit = max(req.Limit, minSiftedPage)
 		}
@@ -219,19 +221,19 @@ func (q Query) SelectParts(parts []api.Execution) []api.Execution {
 func (q Query) request() (*orrerypb.ListExecutionsRequest, error) {
 	req := q.Filter.request()
 	if !q.To.IsZero() && q.From.After(q.To) {
-		return nil, orrery.Invalidf("from %s: expected a time before to, %s",
+		return nil, check.Invalidf("from %s: expected a time before to, %s",
 			q.From.UTC().Format(time.RFC3339), q.To.UTC().Format(time.RFC3339))
 	}
 	if _, err := path.Match(q.Jobs, ""); err != nil {
-		return nil, orrery.Invalidf("jobs %q: expected a pattern such as etl-*", q.Jobs)
+		return nil, check.Invalidf("jobs %q: expected a pattern such as etl-*", q.Jobs)
 	}
 	if q.Job != "" && q.Jobs != "" {
-		return nil, orrery.Invalidf("job and jobs: expected only one of them")
+		return nil, check.Invalidf("job and jobs: expected only one of them")
 	}
 	if q.Date != "" {
-		date, err := orrery.ParseDate(q.Date)
+		date, err := schedule.ParseDate(q.Date)
 		if err != nil {
-			return nil, orrery.Invalidf("date %q: expected a date such as 2027-05-06", q.Date)
+			return nil, check.Invalidf("date %q: expected a date such as 2027-05-06", q.Date)
 		}
 		req.Date = int32(date)
 	}
@@ -245,9 +247,9 @@ func (q Query) request() (*orrerypb.ListExecutionsRequest, error) {
 	for _, state := range q.States {
 		outcome, known := executionStates[state]
 		if !known {
-			return nil, orrery.Invalidf("state %q: expected any of queued, running, backoff, cancelling, succeeded, failed, lost, cancelled and skipped", state)
+			return nil, check.Invalidf("state %q: expected any of queued, running, backoff, cancelling, succeeded, failed, lost, cancelled and skipped", state)
 		}
-		req.Open = req.Open && outcome == orrery.OutcomeNone
+		req.Open = req.Open && outcome == execution.OutcomeNone
 		req.Outcomes = append(req.Outcomes, uint32(outcome))
 	}
 	if q.listsItems() && !req.Open { // an item may have another outcome than its execution
@@ -256,13 +258,13 @@ func (q Query) request() (*orrerypb.ListExecutionsRequest, error) {
 	for _, cause := range q.Causes {
 		i := slices.Index(Causes, cause)
 		if i < 0 {
-			return nil, orrery.Invalidf("cause %q: expected any of %s", cause, strings.Join(Causes, ", "))
+			return nil, check.Invalidf("cause %q: expected any of %s", cause, strings.Join(Causes, ", "))
 		}
 		req.Causes = append(req.Causes, uint32(i)+1)
 	}
 	for _, reason := range q.Reasons {
-		if !slices.Contains(orrery.Reasons, orrery.Reason(reason)) {
-			return nil, orrery.Invalidf("reason %q: expected any of %s", reason, reasons)
+		if !slices.Contains(execution.Reasons, execution.Reason(reason)) {
+			return nil, check.Invalidf("reason %q: expected any of %s", reason, reasons)
 		}
 		req.Reasons = append(req.Reasons, reason)
 	}
@@ -272,7 +274,7 @@ func (q Query) request() (*orrerypb.ListExecutionsRequest, error) {
 // reasons lists all reasons for an outcome, for error messages.
 var reasons = func() string {
 	var names []string
-	for _, reason := range orrery.Reasons {
+	for _, reason := range execution.Reasons {
 		names = append(names, string(reason))
 	}
 	return strings.Join(names, ", ")
@@ -280,7 +282,7 @@ var reasons = func() string {
 
 // Causes lists the causes of executions, in the order of CauseKind.
 var Causes = func() (names []string) {
-	for kind := orrery.CauseScheduled; kind <= orrery.CausePing; kind++ {
+	for kind := execution.CauseScheduled; kind <= execution.CausePing; kind++ {
 		names = append(names, kind.String())
 	}
 	return names

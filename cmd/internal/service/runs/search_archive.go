@@ -7,10 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -132,14 +133,14 @@ func (q Query) continueJob(c *gateway.Client, kept keptPage) (api.ExecutionList,
 	if had, err := c.HadArchive(); !had {
 		return q.listOf(kept.History, kept), err
 	}
-	job, err := c.PeekJob(q.Job)
-	if orrery.CodeOf(err) == orrery.NotFound {
+	view, err := c.PeekJob(q.Job)
+	if check.CodeOf(err) == check.NotFound {
 		return q.searchDeletedJob(c, err)
 	} else if err != nil {
 		return api.ExecutionList{}, err
 	}
 	hasRange := !q.From.IsZero() || !q.To.IsZero()
-	names, namedNs := namesOf(job)
+	names, namedNs := namesOf(view)
 	if hasRange {
 		q.aliases, err = earlierNames(c, q.Job)
 		if err != nil {
@@ -147,36 +148,36 @@ func (q Query) continueJob(c *gateway.Client, kept keptPage) (api.ExecutionList,
 		}
 	}
 	search := q.inArchive(c, func(name string, uid uint64, createdNs int64) bool {
-		return uid == job.GetState().GetUid() || (name == q.Job && (hasRange || createdNs >= namedNs)) ||
+		return uid == view.GetState().GetUid() || (name == q.Job && (hasRange || createdNs >= namedNs)) ||
 			q.aliases.Has(name, createdNs)
 	})
 	if len(names) > 0 {
 		search.Jobs = q.withAliases(names...)
 	}
-	if sinceNs, isKnown := q.keptSince(job); isKnown && !wire.Time(sinceNs).After(q.From) {
+	if sinceNs, isKnown := q.keptSince(view); isKnown && !wire.Time(sinceNs).After(q.From) {
 		kept.Missing = gateway.Missing{}
 	}
 	cut := kept.Missing
 	if hasRange {
 		kept.Add(gateway.Missing{CompleteSince: wire.Time(namedNs)})
 	} else {
-		search.From = wire.Time(job.GetState().GetCountsSinceNs())
+		search.From = wire.Time(view.GetState().GetCountsSinceNs())
 	}
-	search.Jobs, err = withUndoneNames(c, job, search, kept)
+	search.Jobs, err = withUndoneNames(c, view, search, kept)
 	if err != nil {
 		return api.ExecutionList{}, err
 	}
 	merged, err := c.Merge(search, kept.History)
-	if gateway.DefinitionOf(job).History == orrery.NoHistory { // 1.1.0 wrote no gaps for it
+	if gateway.DefinitionOf(view).History == job.NoHistory { // 1.1.0 wrote no gaps for it
 		merged.Add(cut)
 	}
-	wasCleared := !hasRange && search.From.After(wire.Time(job.GetRecord().GetCreatedNs()))
+	wasCleared := !hasRange && search.From.After(wire.Time(view.GetRecord().GetCreatedNs()))
 	isOff := slices.ContainsFunc(merged.Gaps, func(g api.Gap) bool { return g.Cause == api.GapTurnedOff })
 	if wasCleared && !isOff && !cut.CompleteSince.IsZero() && merged.More == 0 && err == nil {
 		merged.Add(c.LeaveOut(clearedGap(c, q.Job), search.From))
 	}
 	if err == nil && hasRange && merged.More == 0 {
-		err = q.warnOfEarlierName(c, merged.Rows, job.GetState().GetUid())
+		err = q.warnOfEarlierName(c, merged.Rows, view.GetState().GetUid())
 	}
 	return q.listOf(merged, kept), err
 }
@@ -255,7 +256,7 @@ func (q Query) searchDeletedJob(c *gateway.Client, noJob error) (list api.Execut
 	case len(q.aliases) > 0, wasArchived(c, q.Job):
 		return list, nil
 	case len(merged.Gaps) > 0:
-		return list, orrery.Errorf(orrery.NotFound,
+		return list, check.Errorf(check.NotFound,
 			"%v; if it was deleted, its executions may fall into a gap in the history", noJob)
 	}
 	return list, noJob

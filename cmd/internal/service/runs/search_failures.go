@@ -4,8 +4,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/gap"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -16,7 +16,7 @@ import (
 
 func (q Query) wantsOnlyFailures() bool {
 	return len(q.States) > 0 && !slices.ContainsFunc(q.States, func(state string) bool {
-		return executionStates[state] != orrery.OutcomeFailed && executionStates[state] != orrery.OutcomeLost
+		return executionStates[state] != execution.OutcomeFailed && executionStates[state] != execution.OutcomeLost
 	})
 }
 

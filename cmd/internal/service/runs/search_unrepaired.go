@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/attention"
@@ -36,7 +35,7 @@ func (u *unrepaired) has(r *orrerypb.ExecutionRecord) bool {
 // needs attention.
 func (q Query) searchUnrepaired(c *gateway.Client) (api.ExecutionList, error) {
 	if len(q.States) > 1 {
-		return api.ExecutionList{}, orrery.Invalidf("state %s: expected no other state with it", api.StateUnrepaired)
+		return api.ExecutionList{}, check.Invalidf("state %s: expected no other state with it", api.StateUnrepaired)
 	}
 	q.only = &unrepaired{ids: map[uint64]bool{}, bookings: map[uint64]bool{}}
 	if err := q.only.read(c, q.Job); err != nil {
@@ -74,7 +73,7 @@ func (u *unrepaired) read(c *gateway.Client, job string) error {
 		case reread[k.Job], job != "" && k.Job != job:
 		case k.More > 0 && job == "" && len(reread) < maxJobsReread:
 			reread[k.Job] = true
-			if err := u.read(c, k.Job); err != nil && orrery.CodeOf(err) != orrery.NotFound { // it may be deleted
+			if err := u.read(c, k.Job); err != nil && check.CodeOf(err) != check.NotFound { // it may be deleted
 				return err
 			}
 		default:

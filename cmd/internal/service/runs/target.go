@@ -1,10 +1,12 @@
 package runs
 
 import (
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -21,7 +23,7 @@ func ItemsOf(id string, names []string) (Target, error) {
 	case !NamesPart(id):
 		return Target{id, names}, CheckItems(names)
 	case len(names) > 0:
-		return Target{}, orrery.Invalidf("execution %q already names one item: expected either the id of an item or "+
+		return Target{}, check.Invalidf("execution %q already names one item: expected either the id of an item or "+
 			"a list of items, not both", id)
 	}
 	return Target{ID: id}, nil
@@ -35,10 +37,10 @@ func CheckItems(names []string) error {
 	}
 	switch {
 	case len(names) == 0:
-		return orrery.Invalidf(`items: missing: expected at least one, as in {"items": ["acme"]}`)
-	case len(names) > orrery.MaxItems || size > orrery.MaxListBytes:
-		return orrery.Invalidf("items: %d with %d bytes: expected at most %d, and %d bytes",
-			len(names), size, orrery.MaxItems, orrery.MaxListBytes)
+		return check.Invalidf(`items: missing: expected at least one, as in {"items": ["acme"]}`)
+	case len(names) > job.MaxItems || size > job.MaxListBytes:
+		return check.Invalidf("items: %d with %d bytes: expected at most %d, and %d bytes",
+			len(names), size, job.MaxItems, job.MaxListBytes)
 	}
 	return nil
 }
@@ -62,7 +64,7 @@ func (t Target) resolve(c *gateway.Client) (execution uint64, names []string, er
 		return 0, nil, err
 	}
 	if !api.HasItems(record) {
-		return 0, nil, orrery.Invalidf(
+		return 0, nil, check.Invalidf(
 			"execution %q: this execution has no items, so it can only be repaired or cancelled as a "+
 				"whole: expected %d", t.ID, id)
 	}
@@ -76,7 +78,7 @@ func (t Target) resolve(c *gateway.Client) (execution uint64, names []string, er
 			return uint64(id), []string{name}, nil
 		}
 	}
-	return 0, nil, orrery.Invalidf("execution %q: this item is ambiguous, because both its text and its index are "+
+	return 0, nil, check.Invalidf("execution %q: this item is ambiguous, because both its text and its index are "+
 		"also the names of other items", t.ID)
 }
 
@@ -91,7 +93,7 @@ func (t Target) prepare(c *gateway.Client, r *orrerypb.Repair) (old *orrerypb.Ex
 	for len(r.Items) > 0 && old.GetRepairedBy() != 0 {
 		old, err = c.LatestExecution(old.GetRepairedBy())
 	}
-	if orrery.CodeOf(err) == orrery.NotFound {
+	if check.CodeOf(err) == check.NotFound {
 		return readArchived(c, r)
 	}
 	return old, err
@@ -100,10 +102,10 @@ func (t Target) prepare(c *gateway.Client, r *orrerypb.Repair) (old *orrerypb.Ex
 // explainArchived returns the error of a repair, which may be nil, with advice if only the archive has the execution.
 func (t Target) explainArchived(c *gateway.Client, refusal error) error {
 	id, _, err := api.ParseExecutionID(t.ID)
-	if err != nil || orrery.CodeOf(refusal) != orrery.NotFound {
+	if err != nil || check.CodeOf(refusal) != check.NotFound {
 		return refusal
 	}
-	if _, err := c.PeekExecution(uint64(id)); orrery.CodeOf(err) != orrery.NotFound {
+	if _, err := c.PeekExecution(uint64(id)); check.CodeOf(err) != check.NotFound {
 		return refusal
 	}
 	record, err := c.Execution(id)
@@ -112,9 +114,9 @@ func (t Target) explainArchived(c *gateway.Client, refusal error) error {
 	}
 	command := "orrery job run " + record.GetJobName()
 	if record.GetDate() != 0 {
-		command += " --date " + orrery.Date(record.GetDate()).String()
+		command += " --date " + schedule.Date(record.GetDate()).String()
 	}
-	return orrery.Errorf(orrery.NotFound,
+	return check.Errorf(check.NotFound,
 		"execution %d is only in the archive, so it can only be retried or marked as done as a whole, "+
 			"while its job exists and all servers run this release; to repeat its work, "+
 			"use %s, with the values that orrery execution get %[1]d shows", id, command)

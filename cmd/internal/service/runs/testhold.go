@@ -5,8 +5,8 @@ import (
 	"crypto/rand"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -22,8 +22,8 @@ const (
 )
 
 // ErrHoldLost is the cause with which the context of [Test.Hold] ends if the hold could not be renewed.
-var ErrHoldLost = orrery.Errorf(
-	orrery.Unavailable, "the test run was stopped: it could not renew its hold on the cluster's resources",
+var ErrHoldLost = check.Errorf(
+	check.Unavailable, "the test run was stopped: it could not renew its hold on the cluster's resources",
 )
 
 // Hold takes the cluster's resources that the test uses, for a run on this member. The error has code Conflict if they
@@ -53,7 +53,7 @@ func (t *Test) Hold(c *gateway.Client, member string) (ctx context.Context, rele
 	}); err != nil {
 		lapse.Stop()
 		stop(nil)
-		if orrery.CodeOf(err) == orrery.Unknown {
+		if check.CodeOf(err) == check.Unknown {
 			giveBack()
 		}
 		return nil, nil, err
@@ -80,7 +80,7 @@ func renew(c *gateway.Client, id string, lapse *time.Timer) {
 		switch err := c.HoldForTest(&orrerypb.HoldForTest{Step: &orrerypb.HoldForTest_Renew{Renew: id}}); {
 		case err == nil:
 			lapse.Reset(renewWithin - time.Since(sent))
-		case orrery.CodeOf(err) == orrery.NotFound:
+		case check.CodeOf(err) == check.NotFound:
 			lapse.Reset(0)
 		}
 	}

@@ -6,10 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -21,7 +22,7 @@ const (
 )
 
 // Plan returns what would be deleted or moved if wanted replaced the settings now. It does not validate them.
-func Plan(c *gateway.Client, wanted orrery.ClusterConfig, now time.Time) (api.SettingsPlan, error) {
+func Plan(c *gateway.Client, wanted job.ClusterConfig, now time.Time) (api.SettingsPlan, error) {
 	plan := api.SettingsPlan{Effects: []string{}}
 	catalog, err := c.LatestCatalog()
 	if err != nil {
@@ -57,11 +58,11 @@ func Plan(c *gateway.Client, wanted orrery.ClusterConfig, now time.Time) (api.Se
 
 // Warnings returns what a change of the settings means for jobs that are written later. These are no effects of [Plan]:
 // nothing is lost, so a script needs no --yes.
-func Warnings(before, after orrery.ClusterConfig) []string {
+func Warnings(before, after job.ClusterConfig) []string {
 	if before.WithDefaults().LostAfter == after.WithDefaults().LostAfter {
 		return nil
 	}
-	for _, problem := range (orrery.Job{}).Problems(after) {
+	for _, problem := range (job.Job{}).Problems(after) {
 		if check.FieldOf(problem) == "kill_grace" {
 			return []string{"from now on, writing a job with the default kill_grace is refused: " + problem.Error()}
 		}
@@ -71,7 +72,7 @@ func Warnings(before, after orrery.ClusterConfig) []string {
 
 // change holds the cluster's settings before and after a change, with defaults filled in for unset values.
 type change struct {
-	before, after orrery.ClusterConfig
+	before, after job.ClusterConfig
 	now           time.Time
 }
 
@@ -137,15 +138,15 @@ type moves struct {
 }
 
 // examine adds to found how the change moves a job.
-func (s change) examine(job orrery.Job, created time.Time, found *moves) {
+func (s change) examine(job job.Job, created time.Time, found *moves) {
 	switch move, date := s.firstMove(job, created); {
 	case date != "":
 		found.redated = append(found.redated, move+"; "+date)
 	case move != "":
 		found.moved = append(found.moved, move)
 	}
-	was := job.Placement(s.before).Targets == orrery.TargetsAll
-	is := job.Placement(s.after).Targets == orrery.TargetsAll
+	was := job.Placement(s.before).Targets == placement.TargetsAll
+	is := job.Placement(s.after).Targets == placement.TargetsAll
 	switch {
 	case is && !was:
 		found.placed = append(found.placed, job.Name+": on all matching members instead of one")
@@ -160,7 +161,7 @@ func (m moves) lines() []string {
 
 // formatTime returns a time in the cluster's present zone, such as 2027-03-01 08:00:00 CET or 2027-03-01 07:00:00Z.
 func (s change) formatTime(t time.Time) string {
-	zone, err := orrery.LoadZone(s.before.Zone)
+	zone, err := schedule.LoadZone(s.before.Zone)
 	if err != nil {
 		zone = time.UTC
 	}
@@ -169,9 +170,9 @@ func (s change) formatTime(t time.Time) string {
 
 // firstMove compares a job's schedule under the old and the new settings. move describes the first due time that
 // differs. date warns that the job would miss a date or run twice for one. Each result is "" if it does not apply.
-func (s change) firstMove(job orrery.Job, created time.Time) (move, date string) {
-	before, beforeErr := orrery.ParseSchedule(job.ScheduleSpec(s.before, created))
-	after, afterErr := orrery.ParseSchedule(job.ScheduleSpec(s.after, created))
+func (s change) firstMove(job job.Job, created time.Time) (move, date string) {
+	before, beforeErr := schedule.Parse(job.ScheduleSpec(s.before, created))
+	after, afterErr := schedule.Parse(job.ScheduleSpec(s.after, created))
 	if job.Disabled || beforeErr != nil || afterErr != nil {
 		// A schedule that cannot be parsed is not reported here. If the new time zone is unknown, the leader rejects
 		// the change.

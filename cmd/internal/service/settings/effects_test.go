@@ -6,14 +6,14 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/orrery-scheduler/orrery"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 func TestAnotherZoneNamesTheJobsThatMove(t *testing.T) {
-	utc, berlin := orrery.ClusterConfig{Zone: "UTC"}, orrery.ClusterConfig{Zone: "Europe/Berlin"}
+	utc, berlin := job.ClusterConfig{Zone: "UTC"}, job.ClusterConfig{Zone: "Europe/Berlin"}
 	now := time.Date(2027, 1, 2, 3, 31, 0, 0, time.UTC)
-	jobs := []orrery.Job{
+	jobs := []job.Job{
 		{Name: "soon", Schedule: "55 3 * * *"},
 		{Name: "night", Schedule: "0 1-6 * * *"},
 		{Name: "hourly", Schedule: "0 * * * *"},

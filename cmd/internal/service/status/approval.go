@@ -3,10 +3,10 @@ package status
 import (
 	"fmt"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -18,6 +18,6 @@ func (s *survey) whyUnapproved(k *concern, x *orrerypb.ExecutionRecord) string {
 	if !x.GetOwed() {
 		return cause
 	}
-	work := api.Attention{Date: orrery.Date(x.Date).String(), Params: shownParams(x.Given), Booking: x.Booking}
+	work := api.Attention{Date: schedule.Date(x.Date).String(), Params: shownParams(x.Given), Booking: x.Booking}
 	return workLabel(work) + ": " + cause
 }

@@ -7,11 +7,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -126,7 +130,7 @@ func (r *Reporter) Acknowledge(c *gateway.Client, job string, request api.Acknow
 		}
 	}
 	if invalid == nil && len(a.Kinds) == 0 {
-		invalid = orrery.Errorf(orrery.Conflict, "job %q does not need attention, so there is nothing to acknowledge",
+		invalid = check.Errorf(check.Conflict, "job %q does not need attention, so there is nothing to acknowledge",
 			job)
 	}
 	if err := c.Unless(invalid).Acknowledge(a); err != nil {
@@ -160,7 +164,7 @@ func (r *Reporter) survey(c *gateway.Client, f focus) (s survey, err error) {
 	}
 	s.members = slices.Concat(r.member.Members(), forgotten)
 	for _, m := range forgotten {
-		s.cluster.Failed = append(s.cluster.Failed, orrery.Candidate{
+		s.cluster.Failed = append(s.cluster.Failed, placement.Candidate{
 			Member: m.Name, Tags: m.Tags, Executors: m.Executors, UsersUnknown: true,
 		})
 	}
@@ -198,7 +202,7 @@ func (r *Reporter) survey(c *gateway.Client, f focus) (s survey, err error) {
 	}
 	s.traceCauses()
 	s.arrange()
-	s.keepCauses(f.isWhole() && c.Sees(orrery.AllScopes))
+	s.keepCauses(f.isWhole() && c.Sees(access.AllScopes))
 	return s, nil
 }
 
@@ -218,7 +222,9 @@ func (s *survey) countPlain(names []string) {
 			continue
 		}
 		s.concerns = append(s.concerns, &concern{Concern: &orrerypb.Concern{
-			Job: name, Kind: attention.Failed, SinceNs: 1, Undone: &orrerypb.Undone{Reason: string(orrery.ReasonExit)},
+			Job:  name,
+			Kind: attention.Failed, SinceNs: 1,
+			Undone: &orrerypb.Undone{Reason: string(execution.ReasonExit)},
 		}})
 	}
 }
@@ -308,7 +314,7 @@ func (s *survey) addUnplaceable(r *Reporter) {
 }
 
 // lacksMember returns why no member could run a job that is due within [attention.Ahead], or else "".
-func lacksMember(cluster explain.Cluster, state *orrerypb.JobState, job orrery.Job) string {
+func lacksMember(cluster explain.Cluster, state *orrerypb.JobState, job job.Job) string {
 	next := wire.Time(max(state.GetNextNs(), state.GetPausedUntilNs()))
 	if state.GetNextNs() == 0 || next.Sub(cluster.Now) > attention.Ahead || job.Elsewhere() {
 		return ""
@@ -392,7 +398,7 @@ func (s *survey) addUndelivered(all []gateway.Undelivered) {
 			s.concerns = append(s.concerns, k)
 		}
 		k.SinceNs = min(k.SinceNs, wire.Nanos(u.Since))
-		if s.c.SeesSecrets(k.Scope) || s.c.Sees(orrery.AllScopes) { // it may name a receiver of the cluster
+		if s.c.SeesSecrets(k.Scope) || s.c.Sees(access.AllScopes) { // it may name a receiver of the cluster
 			k.blame(u)
 		}
 	}

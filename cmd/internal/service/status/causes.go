@@ -7,11 +7,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -25,7 +27,7 @@ import (
 const maxTraced = 2 * maxChecked
 
 // lossReasons are the reasons for which a member's absence or restart ends an attempt.
-var lossReasons = []orrery.Reason{orrery.ReasonSilent, orrery.ReasonRestarted, orrery.ReasonShutdown, orrery.ReasonCutOff}
+var lossReasons = []execution.Reason{execution.ReasonSilent, execution.ReasonRestarted, execution.ReasonShutdown, execution.ReasonCutOff}
 
 // cause is a member, or the outage, that concerns can be below.
 type cause struct {
@@ -51,7 +53,7 @@ func causeOfMember(m api.Member, isRemote bool) *cause {
 		c.topic = absentWorker
 		role = "remote worker "
 	}
-	if m.Remote != nil && m.Remote.Scope != orrery.AllScopes {
+	if m.Remote != nil && m.Remote.Scope != access.AllScopes {
 		c.subject.scope = m.Remote.Scope
 	}
 	switch {
@@ -74,9 +76,9 @@ func causeOfMember(m api.Member, isRemote bool) *cause {
 type tracer struct {
 	*survey
 	byName   map[string]api.Member
-	away     []orrery.Candidate // by name, like returned
-	returned []orrery.Candidate // alive members whose absence is still recorded
-	left     int                // of maxTraced
+	away     []placement.Candidate // by name, like returned
+	returned []placement.Candidate // alive members whose absence is still recorded
+	left     int                   // of maxTraced
 }
 
 // traceCauses puts each concern below its cause, if it has one. [survey.keepCauses] then decides which causes get an
@@ -87,7 +89,7 @@ func (s *survey) traceCauses() {
 		t.byName[m.Name] = m
 	}
 	t.away = slices.Concat(s.cluster.Failed, s.cluster.Disconnected)
-	slices.SortFunc(t.away, func(a, b orrery.Candidate) int { return strings.Compare(a.Member, b.Member) })
+	slices.SortFunc(t.away, func(a, b placement.Candidate) int { return strings.Compare(a.Member, b.Member) })
 	for _, m := range s.cluster.Members {
 		if t.absenceOf(m.Member) != nil {
 			t.returned = append(t.returned, m)
@@ -105,14 +107,14 @@ func (s *survey) traceCauses() {
 
 // trace returns the cause of a concern, or nil.
 func (t *tracer) trace(k *concern) *cause {
-	reason := orrery.Reason(k.GetUndone().GetReason())
+	reason := execution.Reason(k.GetUndone().GetReason())
 	mayBeLost := reason == "" || slices.Contains(lossReasons, reason)
 	switch {
 	case k.absent != "":
 		return t.member(k.absent, false)
 	case k.Bookings > 1: // they may have failed for different reasons
 		return nil
-	case k.Kind == attention.Missed && reason == orrery.ReasonMisfire:
+	case k.Kind == attention.Missed && reason == execution.ReasonMisfire:
 		return causeOfOutage()
 	case t.left == 0:
 		return nil
@@ -144,19 +146,19 @@ func causeOfOutage() *cause {
 // full, so a member counts only if it was away at the time.
 func (t *tracer) traceMiss(k *concern) *cause {
 	x := t.execution(k.Execution)
-	reason := orrery.Reason(x.GetReason())
-	wasTooLateToFire := reason == orrery.ReasonStartDeadline && x.GetSkippedToNs() != 0
-	lackedMember := reason == orrery.ReasonUnplaced || (reason == orrery.ReasonStartDeadline && x.GetHeld() == "")
+	reason := execution.Reason(x.GetReason())
+	wasTooLateToFire := reason == execution.ReasonStartDeadline && x.GetSkippedToNs() != 0
+	lackedMember := reason == execution.ReasonUnplaced || (reason == execution.ReasonStartDeadline && x.GetHeld() == "")
 	switch {
 	case k.leftMembersOut() && len(x.GetLacking()) == 1:
 		return t.member(items.Lacking(x)[0], false)
-	case reason == orrery.ReasonMisfire, wasTooLateToFire:
+	case reason == execution.ReasonMisfire, wasTooLateToFire:
 		return causeOfOutage()
 	case !lackedMember && !k.noMember:
 		return nil
 	}
 	at := wire.Time(k.AtNs)
-	wasPresent := func(m orrery.Candidate) bool {
+	wasPresent := func(m placement.Candidate) bool {
 		absence := t.absenceOf(m.Member)
 		from := cmp.Or(wire.Time(absence.GetSinceNs()), t.now)
 		to := cmp.Or(wire.Time(absence.GetBackNs()), t.now)
@@ -176,7 +178,7 @@ func (t *tracer) execution(id uint64) *orrerypb.ExecutionRecord {
 }
 
 // firstSuited returns the first of some members that could run the job of a concern, or nil. x may be nil.
-func (t *tracer) firstSuited(members []orrery.Candidate, k *concern, x *orrerypb.ExecutionRecord) *cause {
+func (t *tracer) firstSuited(members []placement.Candidate, k *concern, x *orrerypb.ExecutionRecord) *cause {
 	if len(members) == 0 {
 		return nil
 	}
@@ -191,7 +193,7 @@ func (t *tracer) firstSuited(members []orrery.Candidate, k *concern, x *orrerypb
 func (t *tracer) loser(x *orrerypb.ExecutionRecord) *cause {
 	var lost *orrerypb.AttemptRecord
 	for _, slot := range x.GetSlots() {
-		if len(slot.Attempts) == 0 || orrery.Outcome(slot.Outcome) == orrery.OutcomeSucceeded {
+		if len(slot.Attempts) == 0 || execution.Outcome(slot.Outcome) == execution.OutcomeSucceeded {
 			continue
 		}
 		last := slot.Attempts[len(slot.Attempts)-1]
@@ -206,8 +208,8 @@ func (t *tracer) loser(x *orrerypb.ExecutionRecord) *cause {
 // isLostByMember reports whether the absence or restart of its member has ended an attempt. An evicted pod or a removed
 // container has the reason of a restart too, but its result names another cause.
 func isLostByMember(a *orrerypb.AttemptRecord) bool {
-	reason := orrery.Reason(a.Reason)
-	hasOtherCause := reason == orrery.ReasonRestarted && api.FailureLine(a) != ""
+	reason := execution.Reason(a.Reason)
+	hasOtherCause := reason == execution.ReasonRestarted && api.FailureLine(a) != ""
 	return slices.Contains(lossReasons, reason) && !hasOtherCause
 }
 
@@ -215,7 +217,7 @@ func isLostByMember(a *orrerypb.AttemptRecord) bool {
 func (t *tracer) holder(x *orrerypb.ExecutionRecord) *cause {
 	name := ""
 	for _, slot := range x.GetSlots() {
-		if orrery.State(slot.State) != orrery.StateRunning {
+		if execution.State(slot.State) != execution.StateRunning {
 			continue
 		}
 		name = cmp.Or(name, slot.Member)

@@ -12,7 +12,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
@@ -21,6 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/withheld"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -135,11 +135,11 @@ func (c *cluster) put(names, command, more string) {
 
 // lose runs jobs that hang, and ends their attempts as a shutdown of their member does.
 func (c *cluster) lose(names string) {
-	c.end(names, orrery.Result{ExitCode: 143, Reason: orrery.ReasonShutdown})
+	c.end(names, execution.Result{ExitCode: 143, Reason: execution.ReasonShutdown})
 }
 
 // end runs jobs that hang, and ends their attempts with a result.
-func (c *cluster) end(names string, result orrery.Result) {
+func (c *cluster) end(names string, result execution.Result) {
 	for name := range strings.FieldsSeq(names) {
 		c.ask("POST", "jobs/"+name+"/run", "")
 	}
@@ -225,8 +225,8 @@ func TestAMemberThatWasPresentIsNoCauseOfAMiss(t *testing.T) {
 func TestAMemberIsNoCauseOfAnEviction(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		c.put("p q x y", "hang", manual)
-		c.end("p q", orrery.Result{Reason: orrery.ReasonRestarted, Output: []byte("its pod was evicted\n")})
-		c.end("x y", orrery.Result{Reason: orrery.ReasonRestarted, Output: []byte("killed: the supervisor of its member ended\n")})
+		c.end("p q", execution.Result{Reason: execution.ReasonRestarted, Output: []byte("its pod was evicted\n")})
+		c.end("x y", execution.Result{Reason: execution.ReasonRestarted, Output: []byte("killed: the supervisor of its member ended\n")})
 		c.shows("member:a(x y) p q")
 	})
 }

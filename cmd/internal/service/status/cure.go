@@ -10,13 +10,14 @@ import (
 
 	"github.com/kballard/go-shellquote"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -83,7 +84,7 @@ func (s *survey) describe(k *concern, details bool) api.Attention {
 			a.Joins = append(a.Joins, other.Job)
 		}
 	}
-	var job orrery.Job
+	var job job.Job
 	var x *orrerypb.ExecutionRecord
 	var hasBookings bool
 	if details {
@@ -118,12 +119,12 @@ func (s *survey) describe(k *concern, details bool) api.Attention {
 
 // cautionFor returns what to consider before a job is retried or run again, or "". x is the execution of the concern,
 // or nil, and job is its definition.
-func (s *survey) cautionFor(k *concern, job orrery.Job, x *orrerypb.ExecutionRecord) string {
+func (s *survey) cautionFor(k *concern, j job.Job, x *orrerypb.ExecutionRecord) string {
 	if k.Broken != 0 && k.Broken != x.GetId() {
 		x, _ = s.c.PeekExecution(k.Broken)
 	}
 	x = s.cluster.LastRepair(x)
-	if x == nil || orrery.Outcome(x.GetOutcome()) == orrery.OutcomeSucceeded {
+	if x == nil || execution.Outcome(x.GetOutcome()) == execution.OutcomeSucceeded {
 		return ""
 	}
 	switch losses := s.cluster.Losses(x); {
@@ -133,32 +134,32 @@ func (s *survey) cautionFor(k *concern, job orrery.Job, x *orrerypb.ExecutionRec
 	case losses.Succeeded.Attempt != nil:
 		return fmt.Sprintf("an attempt that was declared lost has succeeded: if it did all the work, "+
 			"run orrery execution done %d; otherwise retry", x.GetId())
-	case orrery.Reason(x.GetReason()) == orrery.ReasonRestored && items.HasRows(x):
+	case execution.Reason(x.GetReason()) == execution.ReasonRestored && items.HasRows(x):
 		return fmt.Sprintf("its items may have run before the restore: mark each item that ran with "+
 			"orrery execution done %d --item NAME, which prints the next step; if no item ran, retry", x.GetId())
-	case orrery.Reason(x.GetReason()) == orrery.ReasonRestored:
+	case execution.Reason(x.GetReason()) == execution.ReasonRestored:
 		return fmt.Sprintf("if it already ran before the restore, run orrery execution done %d; otherwise retry",
 			x.GetId())
-	case cautionForPods(job, x) != "":
-		return cautionForPods(job, x)
+	case cautionForPods(j, x) != "":
+		return cautionForPods(j, x)
 	case endedInSilence(x):
 		return "its member stopped responding, so the command may have finished; check that before you retry"
-	case x.GetProblem() != "" && len(x.GetParents()) > 0 && k.Culprit == k.Job && job.MemberOf == "":
+	case x.GetProblem() != "" && len(x.GetParents()) > 0 && k.Culprit == k.Job && j.MemberOf == "":
 		return fmt.Sprintf("if the list from %s is wrong, correct that job and run orrery execution redo %d; "+
 			"otherwise retry",
 			x.Parents[0].Job, x.Parents[0].Execution)
 	case losses.Deleted != "":
 		return "its member was deleted, so the command may have finished or may still be running; " +
 			"check that before you retry"
-	case callCautions[orrery.Reason(x.GetReason())] == "", !work.MayHaveSentCall(x):
+	case callCautions[execution.Reason(x.GetReason())] == "", !work.MayHaveSentCall(x):
 		return ""
 	}
 	if k.Culprit != k.Job {
 		view, _ := s.c.PeekJob(k.Culprit) // without it, there is no caution
-		job = gateway.DefinitionOf(view)
+		j = gateway.DefinitionOf(view)
 	}
-	if jobs.CallsWithEffect(job) {
-		return callCautions[orrery.Reason(x.GetReason())] + "; check that before you retry"
+	if job.CallsWithEffect(j) {
+		return callCautions[execution.Reason(x.GetReason())] + "; check that before you retry"
 	}
 	return ""
 }
@@ -184,21 +185,21 @@ func withDoubts(caution string, s *orrerypb.Standing) string {
 // endedInSilence reports whether an execution has ended because a member stopped responding. If the execution was being
 // cancelled then, it has the reason of the cancel, and only its attempt shows that nobody saw the command end.
 func endedInSilence(x *orrerypb.ExecutionRecord) bool {
-	isUnseen := func(s *orrerypb.SlotRecord) bool { return work.EndedUnseen(s, orrery.ReasonSilent) }
-	return orrery.Reason(x.GetReason()) == orrery.ReasonSilent ||
+	isUnseen := func(s *orrerypb.SlotRecord) bool { return work.EndedUnseen(s, execution.ReasonSilent) }
+	return execution.Reason(x.GetReason()) == execution.ReasonSilent ||
 		(x.GetCancelling() != "" && slices.ContainsFunc(x.GetSlots(), isUnseen))
 }
 
 // callCautions has the ends of a call after which its server may have acted on it.
-var callCautions = map[orrery.Reason]string{
-	orrery.ReasonTimeout:   "the call has timed out, but may have taken effect",
-	orrery.ReasonExit:      "if the call has reached its server, it may have taken effect",
-	orrery.ReasonRestarted: callAborted,
-	orrery.ReasonShutdown:  callAborted,
-	orrery.ReasonCutOff:    callAborted,
-	orrery.ReasonDeadline:  callAborted,
-	orrery.ReasonUser:      callAborted,
-	orrery.ReasonReplaced:  callAborted,
+var callCautions = map[execution.Reason]string{
+	execution.ReasonTimeout:   "the call has timed out, but may have taken effect",
+	execution.ReasonExit:      "if the call has reached its server, it may have taken effect",
+	execution.ReasonRestarted: callAborted,
+	execution.ReasonShutdown:  callAborted,
+	execution.ReasonCutOff:    callAborted,
+	execution.ReasonDeadline:  callAborted,
+	execution.ReasonUser:      callAborted,
+	execution.ReasonReplaced:  callAborted,
 }
 
 const callAborted = "the call was aborted, but may have taken effect"
@@ -213,7 +214,7 @@ func (s *survey) cautionForBookings(k *concern) string {
 	failed, _, _, _ := s.c.Bookings(request) // without them, there is no caution
 	var lost []string
 	for _, b := range failed {
-		if orrery.Outcome(b.GetOutcome()) == orrery.OutcomeLost {
+		if execution.Outcome(b.GetOutcome()) == execution.OutcomeLost {
 			lost = append(lost, b.GetKey())
 		}
 	}
@@ -249,7 +250,7 @@ func (s *survey) cautionForBookedRetry(k *concern, x *orrerypb.ExecutionRecord) 
 }
 
 // causeOf returns the cause as a clause, or "" if it is unknown. job and x may be missing.
-func (s *survey) causeOf(k *concern, job orrery.Job, x *orrerypb.ExecutionRecord) string {
+func (s *survey) causeOf(k *concern, job job.Job, x *orrerypb.ExecutionRecord) string {
 	switch k.Kind {
 	case attention.Late:
 		return s.whyLate(k, job)
@@ -303,19 +304,19 @@ func endingOf(record *orrerypb.ExecutionRecord) string {
 }
 
 // finishBy names the promise of a job to end by a time. The job may have been edited since.
-func (s *survey) finishBy(job orrery.Job, by time.Time) string {
+func (s *survey) finishBy(j job.Job, by time.Time) string {
 	switch {
-	case job.FinishBy == "":
+	case j.FinishBy == "":
 		return "its finish_by"
-	case !job.FinishAfter(by.Add(-1), orrery.ClusterConfig{Zone: s.zone}).Equal(by):
+	case !j.FinishAfter(by.Add(-1), job.ClusterConfig{Zone: s.zone}).Equal(by):
 		return "its former finish_by"
 	}
-	return "its finish_by " + job.FinishBy + " " + cmp.Or(job.Timezone, s.zone, "UTC")
+	return "its finish_by " + j.FinishBy + " " + cmp.Or(j.Timezone, s.zone, "UTC")
 }
 
-func (s *survey) whyLate(k *concern, job orrery.Job) string {
+func (s *survey) whyLate(k *concern, job job.Job) string {
 	by := wire.Time(k.Late.GetByNs())
-	promise := s.finishBy(job, by) + " for " + orrery.Date(k.Late.GetDate()).String()
+	promise := s.finishBy(job, by) + " for " + schedule.Date(k.Late.GetDate()).String()
 	if s.now.Before(by) {
 		promise += " cannot be met"
 	} else {

@@ -5,10 +5,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -19,15 +20,15 @@ func TestAnEditedFinishByIsNotSaidToHavePassed(t *testing.T) {
 		"06:00": "its finish_by 06:00 Europe/Berlin",
 		"09:00": "its former finish_by",
 	} {
-		if got := s.finishBy(orrery.Job{FinishBy: current}, missed); got != want {
+		if got := s.finishBy(job.Job{FinishBy: current}, missed); got != want {
 			t.Errorf("with %s: got %q, want %q", current, got, want)
 		}
 	}
 }
 
 func TestACancelThatReachedNoMemberNeedsCaution(t *testing.T) {
-	const user = string(orrery.ReasonUser)
-	for reason, want := range map[orrery.Reason]bool{orrery.ReasonSilent: true, orrery.ReasonUser: false} {
+	const user = string(execution.ReasonUser)
+	for reason, want := range map[execution.Reason]bool{execution.ReasonSilent: true, execution.ReasonUser: false} {
 		slot := &orrerypb.SlotRecord{Attempts: []*orrerypb.AttemptRecord{{Reason: string(reason)}}}
 		x := &orrerypb.ExecutionRecord{Reason: user, Cancelling: user, Slots: []*orrerypb.SlotRecord{slot}}
 		if got := endedInSilence(x); got != want {

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -59,14 +59,14 @@ func definition(k gateway.Catalog, kind, name string) subject {
 }
 
 // ends reports whether a pause that is in force will end: it has an until, or there is a gap between its next windows.
-func ends(p *orrery.PausePlan, now time.Time) bool {
-	w, _ := orrery.Pauses{p}.At(now)
-	_, continues := orrery.Pauses{p}.At(w.Until)
+func ends(p *pause.Plan, now time.Time) bool {
+	w, _ := pause.Pauses{p}.At(now)
+	_, continues := pause.Pauses{p}.At(w.Until)
 	return !p.Until.IsZero() || (!w.Until.IsZero() && !continues)
 }
 
 // isForFailures reports whether a pause is that of a job's pause_after. The job needs attention for it.
-func isForFailures(c *gateway.Client, p *orrery.PausePlan) bool {
+func isForFailures(c *gateway.Client, p *pause.Plan) bool {
 	if len(p.Jobs) != 1 {
 		return false
 	}

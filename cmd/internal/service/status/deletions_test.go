@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -28,7 +28,7 @@ func (c *cluster) nextLeaderGivesUp() bool {
 
 func TestEachLeaderGivesUpADeletedMemberWhileItIsAwaited(t *testing.T) {
 	for name, end := range map[string]func(*cluster){
-		"the attempt ends":      func(c *cluster) { c.end("", orrery.Result{ExitCode: 1, Reason: orrery.ReasonExit}) },
+		"the attempt ends":      func(c *cluster) { c.end("", execution.Result{ExitCode: 1, Reason: execution.ReasonExit}) },
 		"the member comes back": func(c *cluster) { c.status["a"] = api.MemberAlive },
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -20,7 +20,7 @@ type fates struct{ c *gateway.Client }
 // state cannot be read.
 func (f fates) of(job string, since time.Time) string {
 	view, err := f.c.JobWithFormer(job)
-	isGone := orrery.CodeOf(err) == orrery.NotFound
+	isGone := check.CodeOf(err) == check.NotFound
 	if err != nil && !isGone {
 		return ""
 	}

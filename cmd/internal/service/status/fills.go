@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -41,7 +41,7 @@ func reportFills(s *api.Status, quotas map[string][]api.QuotaUse, full []*orrery
 	}
 	for _, scope := range slices.Sorted(maps.Keys(quotas)) {
 		for _, u := range quotas[scope] {
-			switch isRuns := u.Quota == string(orrery.QuotaRuns); {
+			switch isRuns := u.Quota == string(access.QuotaRuns); {
 			case u.Used < u.Limit, isRuns && u.Waiting == 0, !isRuns && u.Used == 0:
 				// A quota of 0 is not full, but a rule.
 			case isRuns:

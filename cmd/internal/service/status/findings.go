@@ -7,10 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -113,7 +114,7 @@ func (t topic) report(s *api.Status, about subject, format string, args ...any) 
 		Text:  fmt.Sprintf(format, args...),
 		Since: about.since,
 	}
-	if about.scope != orrery.AllScopes {
+	if about.scope != access.AllScopes {
 		f.Scope = about.scope
 	}
 	if t.worst {
@@ -257,7 +258,7 @@ func (r *Reporter) AcknowledgeProblem(c *gateway.Client, id string, request api.
 	if i := slices.IndexFunc(all, func(f api.Finding) bool { return f.ID == id }); i >= 0 {
 		f = all[i]
 	} else {
-		invalid = orrery.Errorf(orrery.NotFound, "no problem %q: orrery problem list shows the current problems", id)
+		invalid = check.Errorf(check.NotFound, "no problem %q: orrery problem list shows the current problems", id)
 	}
 	if request.Lasting {
 		request.For = cmp.Or(request.For, api.Duration(attention.AcknowledgedFor))

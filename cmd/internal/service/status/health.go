@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/internal/health"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // Health returns whether this member is ready to serve. Its Reason is "" if it is.
@@ -42,7 +42,7 @@ func (r *Reporter) Health() api.Health {
 	if h.Reason != "" {
 		h.Status = "unhealthy"
 	}
-	if standing.ClockAhead.Abs() > (orrery.ClusterConfig{}).WithDefaults().MaxClockSkew {
+	if standing.ClockAhead.Abs() > (job.ClusterConfig{}).WithDefaults().MaxClockSkew {
 		h.ClockAhead = api.Duration(standing.ClockAhead.Round(time.Second))
 	}
 	return h

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/incident"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -35,7 +35,7 @@ func (s *survey) concealForeignJobs(e *incident.Entry, k *concern, x *orrerypb.E
 }
 
 // relatedJobs returns the jobs that the words for a concern can name. x may be nil.
-func relatedJobs(k *concern, job orrery.Job, x *orrerypb.ExecutionRecord) []string {
+func relatedJobs(k *concern, job job.Job, x *orrerypb.ExecutionRecord) []string {
 	names := slices.Concat([]string{k.Culprit, k.Stuck.GetAwaited(), job.MemberOf}, k.Behind, x.GetWaitsFor())
 	for _, need := range slices.Concat(job.Needs, job.WaitFor) {
 		names = append(names, need.Job)

@@ -9,12 +9,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/incident"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -63,7 +66,7 @@ func (r *Reporter) addReceivers(c *gateway.Client, s *api.Status) error {
 			continue
 		}
 		about := subject{name: u.Receiver, scope: u.Scope, since: u.Since}
-		if c.Sees(orrery.AllScopes) || (u.Scope != "" && c.SeesSecrets(u.Scope)) {
+		if c.Sees(access.AllScopes) || (u.Scope != "" && c.SeesSecrets(u.Scope)) {
 			failingReceiver.report(s, about, "receiver %s does not accept alerts: %s", u.Receiver, u.Err)
 		}
 	}
@@ -72,7 +75,7 @@ func (r *Reporter) addReceivers(c *gateway.Client, s *api.Status) error {
 
 // lacksReportedSecret reports whether a status says that a secret of a scope's receiver is missing or unreadable. The scope
 // may be nil.
-func lacksReportedSecret(s *api.Status, scope *orrery.Scope, name string) bool {
+func lacksReportedSecret(s *api.Status, scope *access.Scope, name string) bool {
 	if scope == nil {
 		return false
 	}
@@ -81,7 +84,7 @@ func lacksReportedSecret(s *api.Status, scope *orrery.Scope, name string) bool {
 		if name != fmt.Sprintf("scope:%s:%d", scope.Name, i+1) {
 			continue
 		}
-		for _, secret := range (orrery.Scope{Notify: []string{line}}).NotifySecrets() {
+		for _, secret := range (access.Scope{Notify: []string{line}}).NotifySecrets() {
 			causes = append(causes, unworkableScope.id(scope.Name+":"+secret), unreadableSecret.id(secret))
 		}
 	}
@@ -121,7 +124,7 @@ func incidentsOf(s api.Status, v survey, fateOf func(string, time.Time) string) 
 			views[k.Job], err = v.c.PeekJob(k.Job)
 		}
 		if views[k.Job] == nil {
-			isComplete = isComplete && orrery.CodeOf(err) == orrery.NotFound
+			isComplete = isComplete && check.CodeOf(err) == check.NotFound
 			continue
 		}
 		if isCuredSince(k, views[k.Job].GetState()) {
@@ -211,7 +214,7 @@ func (s *survey) problemOf(k *concern) string {
 
 // entryOf words a concern of a job. With details, it reads the execution.
 func (s *survey) entryOf(k *concern, view *orrerypb.JobView, details bool) incident.Entry {
-	job := gateway.DefinitionOf(view).WithDefaults(orrery.ClusterConfig{})
+	job := gateway.DefinitionOf(view).WithDefaults(job.ClusterConfig{})
 	e := incident.Entry{
 		ID: incident.OfJob(k.Job), Scope: k.Scope, Job: k.Job, Kind: k.Kind, Severity: incident.Error,
 		Since: wire.Time(k.SinceNs), Title: k.Job + " " + s.problemOf(k), Page: "/jobs/" + url.PathEscape(k.Job),
@@ -267,7 +270,10 @@ func (s *survey) textOf(k *concern, details bool) (cause, text string) {
 // onlyFailedMember returns the member on which an execution has failed or was lost, or "" unless there is exactly one.
 func onlyFailedMember(x *orrerypb.ExecutionRecord) (member string) {
 	for _, slot := range x.GetSlots() {
-		if outcome := orrery.Outcome(slot.Outcome); outcome != orrery.OutcomeFailed && outcome != orrery.OutcomeLost {
+		if outcome := execution.Outcome(
+			slot.Outcome,
+		); outcome != execution.OutcomeFailed &&
+			outcome != execution.OutcomeLost {
 			continue
 		}
 		if member != "" && member != slot.Member {

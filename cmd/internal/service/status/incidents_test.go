@@ -7,11 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/incident"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -62,14 +63,14 @@ func TestAJobWhoseOnlyMemberIsDownSaysSo(t *testing.T) {
 func TestASuccessDuringASurveyOpensNoIncident(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		c.put("flaky", "hang", manual+`,"notify":{"alert_after_failures":3}`)
-		c.end("flaky", orrery.Result{ExitCode: 1, Reason: orrery.ReasonExit})
+		c.end("flaky", execution.Result{ExitCode: 1, Reason: execution.ReasonExit})
 		if got := c.incidents(); !strings.Contains(got, "flaky failed") {
 			c.t.Fatalf("before the success, got\n%s", got)
 		}
 		c.beforeAsk = func(r *orrerypb.Request) {
 			if r.GetGetJob() != nil {
 				c.beforeAsk = nil
-				c.end("flaky", orrery.Result{Succeeded: true})
+				c.end("flaky", execution.Result{Succeeded: true})
 			}
 		}
 		if got := c.incidents(); got != "" || c.beforeAsk != nil {
@@ -122,7 +123,7 @@ func TestTheEntriesOfAScopeNameNoJobOfAnother(t *testing.T) {
 			c.put("payroll", "false", theirs+`"schedule":"0 1 0 * * *"`)
 			c.put("cart", "true", ours+`"needs":[{"job":"payroll"}]`)
 			time.Sleep(5 * time.Hour)
-			everybody := incident.Audience{Includes: func(incident.Entry) bool { return true }, When: func(string) orrery.News { return 0 }}
+			everybody := incident.Audience{Includes: func(incident.Entry) bool { return true }, When: func(string) job.News { return 0 }}
 			if all := incident.Gather(c.survey(), everybody); len(all) != 1 {
 				c.t.Errorf("one cause is %d incidents for the cluster", len(all))
 			}
@@ -139,7 +140,7 @@ func TestTheEntriesOfAScopeNameNoJobOfAnother(t *testing.T) {
 				var got []string
 				for _, one := range incident.Gather(c.survey(), incident.Audience{
 					Includes: func(e incident.Entry) bool { return e.Scope == "shop" },
-					When:     func(string) orrery.News { return 0 },
+					When:     func(string) job.News { return 0 },
 				}) {
 					for _, e := range append(one.Below, one.Entry) {
 						got = append(got, e.Title, e.Cause, e.Text)

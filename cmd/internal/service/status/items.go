@@ -5,8 +5,8 @@ import (
 
 	"github.com/kballard/go-shellquote"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -63,7 +63,7 @@ func whyItemsAreLeft(k *concern, x *orrerypb.ExecutionRecord) string {
 		return "other executions have completed some of its remaining items; not done: " + nameItems(x, isUnsettled)
 	case p == nil && len(x.GetOthers()) > 0 && x.Problem == "" && x.Outcome != 0:
 		return "its retry never started (" + x.Reason + "); not done: " + nameItems(x, isUnsettled)
-	case p == nil || orrery.Reason(x.GetReason()) != orrery.ReasonIncomplete:
+	case p == nil || execution.Reason(x.GetReason()) != execution.ReasonIncomplete:
 		return ""
 	case items.OnlyAwaits(p) && k.Culprit != k.Job:
 		return "it is waiting for items from " + k.Culprit + ": " + nameItems(x, items.Awaited.Is)

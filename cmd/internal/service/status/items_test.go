@@ -3,7 +3,7 @@ package status
 import (
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -15,7 +15,7 @@ func TestACauseNamesTheItemsThatAreLeft(t *testing.T) {
 		items.Failed:  "1 of 2 items done or skipped, 1 left for a retry; not done: b",
 	} {
 		x := &orrerypb.ExecutionRecord{
-			Reason:   string(orrery.ReasonIncomplete),
+			Reason:   string(execution.ReasonIncomplete),
 			Progress: &orrerypb.Progress{Items: true},
 			Others:   []*orrerypb.ItemRow{{Text: "a", State: string(items.Done)}, {Index: 1, Text: "b", State: string(state)}},
 		}

@@ -3,9 +3,9 @@ package status
 import (
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -13,7 +13,7 @@ import (
 const maxLastLine = 300
 
 // lastLine returns the last line of a failed execution's excerpt.
-func lastLine(x *orrerypb.ExecutionRecord, job orrery.Job) string {
+func lastLine(x *orrerypb.ExecutionRecord, job job.Job) string {
 	excerpt := explain.LastLines(x, job)
 	return text.Shorten(strings.TrimSpace(excerpt[strings.LastIndexByte(excerpt, '\n')+1:]), maxLastLine)
 }

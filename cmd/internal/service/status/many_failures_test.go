@@ -9,14 +9,14 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // failMany leaves more failed jobs than an overview shows, and older ones with something special.
 func (c *cluster) failMany() (names []string) {
-	failure := orrery.Result{ExitCode: 1, Reason: orrery.ReasonExit}
+	failure := execution.Result{ExitCode: 1, Reason: execution.ReasonExit}
 	c.put("parent known unheard lost", "hang", manual)
 	c.put("child", "true", `"needs":["parent"]`)
 	c.end("parent known unheard", failure)
@@ -80,7 +80,7 @@ func TestALongListSaysWhereTheOtherCausesAre(t *testing.T) {
 			c.ask("POST", "jobs/invoice/run", fmt.Sprintf(`{"c":"%d"}`, i))
 		}
 		for len(c.server.Machine.Running()) > 0 {
-			c.end("", orrery.Result{ExitCode: 1, Reason: orrery.ReasonExit})
+			c.end("", execution.Result{ExitCode: 1, Reason: execution.ReasonExit})
 		}
 		all, err := c.reporter.Attention(c.client(), "invoice")
 		if err != nil || len(all) != 501 || !strings.HasSuffix(all[500].Cause, "execution get "+all[500].Execution) {

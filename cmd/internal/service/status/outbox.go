@@ -6,9 +6,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -30,7 +30,7 @@ func (r *Reporter) addOutbox(c *gateway.Client, s *api.Status) error {
 		state.Error = standing.ArchiveError
 		state.FailingNs = wire.Nanos(standing.ArchiveFailing)
 	}
-	reportOutbox(s, state, c.Sees(orrery.AllScopes), time.Now())
+	reportOutbox(s, state, c.Sees(access.AllScopes), time.Now())
 	reportGivenUp(c, s, state.GetUnsent())
 	return err
 }

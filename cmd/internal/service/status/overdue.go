@@ -3,9 +3,9 @@ package status
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -111,7 +111,7 @@ func delayOf(next []*orrerypb.JobView, k gateway.Catalog, now time.Time) delay {
 //
 // While a pause of all jobs is in force, the result is 0, because the leader then leaves all due times unchanged. Any
 // other pause in force explains no lateness, because a working leader records such a pause in the job at the due time.
-func lateDespite(pause *orrery.PausePlan, late time.Duration, now time.Time) time.Duration {
+func lateDespite(pause *pause.Plan, late time.Duration, now time.Time) time.Duration {
 	window, found := pause.Window(now.Add(-behindAfter))
 	for found && !window.Until.IsZero() && !window.Until.After(now) {
 		late = min(late, now.Sub(window.Until))

@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -71,15 +71,15 @@ func TestAnOverdueScheduleIsAProblem(t *testing.T) {
 func TestTimeInAPauseIsNotLateness(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	for name, c := range map[string]struct {
-		pause orrery.Pause
+		pause pause.Pause
 		want  time.Duration
 	}{
-		"all jobs are paused":  {orrery.Pause{}, 0},
-		"it has just ended":    {orrery.Pause{Until: now.Add(-time.Second)}, time.Second},
-		"it has not begun":     {orrery.Pause{From: now.Add(time.Second)}, time.Hour},
-		"the leader missed it": {orrery.Pause{Jobs: []string{"backup"}}, time.Hour},
+		"all jobs are paused":  {pause.Pause{}, 0},
+		"it has just ended":    {pause.Pause{Until: now.Add(-time.Second)}, time.Second},
+		"it has not begun":     {pause.Pause{From: now.Add(time.Second)}, time.Hour},
+		"the leader missed it": {pause.Pause{Jobs: []string{"backup"}}, time.Hour},
 	} {
-		if got := lateDespite(&orrery.PausePlan{Pause: c.pause}, time.Hour, now); got != c.want {
+		if got := lateDespite(&pause.Plan{Pause: c.pause}, time.Hour, now); got != c.want {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
 	}

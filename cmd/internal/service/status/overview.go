@@ -11,10 +11,10 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -72,10 +72,11 @@ func addCounts(c *gateway.Client, o *api.Overview) error {
 	o.Running = int(n.GetRunning())
 	o.Retrying = int(n.GetRetrying())
 	o.Waiting = int(n.GetHeld() + n.GetReady() + n.GetAwaiting() + n.GetBackfills() + n.GetPaused() + n.GetUnapproved())
-	ended := func(outcome orrery.Outcome) int { return int(n.GetEnds()[outcome]) }
+	ended := func(outcome execution.Outcome) int { return int(n.GetEnds()[outcome]) }
 	o.LastHour = api.Ends{
-		Succeeded: ended(orrery.OutcomeSucceeded), Failed: ended(orrery.OutcomeFailed), Lost: ended(orrery.OutcomeLost),
-		Cancelled: ended(orrery.OutcomeCancelled), Skipped: ended(orrery.OutcomeSkipped), Cut: n.GetCut(),
+		Succeeded: ended(execution.OutcomeSucceeded), Failed: ended(execution.OutcomeFailed),
+		Lost:      ended(execution.OutcomeLost),
+		Cancelled: ended(execution.OutcomeCancelled), Skipped: ended(execution.OutcomeSkipped), Cut: n.GetCut(),
 	}
 	o.Waits, o.Failures = countWaits(c, n), failurePeriods(n.GetFailures(), o.At)
 	return nil

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/podwait"
 	"github.com/orrery-scheduler/orrery/internal/attention"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -129,7 +129,7 @@ func runningOn(c *gateway.Client, member, only string) iter.Seq[*orrerypb.Execut
 // unattendedPods returns a concern for each execution that waits for the absent member of its pod, the oldest first.
 func (s *survey) unattendedPods(member string, since time.Time, only string) (all []*concern) {
 	for x := range runningOn(s.c, member, only) {
-		if k, job := s.podConcern(x, since); k != nil && job.OnLost == orrery.OnLostWait {
+		if k, j := s.podConcern(x, since); k != nil && j.OnLost == job.OnLostWait {
 			k.absent = member
 			k.why = member + " does not respond, so it is unknown whether its pod has started or ended"
 			k.advice = "bring " + member + " back; if it is gone for good, " + explain.DeleteWithPods(member)
@@ -141,16 +141,16 @@ func (s *survey) unattendedPods(member string, since time.Time, only string) (al
 
 // podConcern returns the concern about a waiting execution, and the version of its job. The concern is nil unless that
 // runs pods, and the caller sees it.
-func (s *survey) podConcern(x *orrerypb.ExecutionRecord, since time.Time) (*concern, orrery.Job) {
+func (s *survey) podConcern(x *orrerypb.ExecutionRecord, since time.Time) (*concern, job.Job) {
 	view, err := s.c.JobWithFormer(x.GetJobName())
-	job := explain.JobThen(view, x)
-	if err != nil || !jobs.RunsPods(&job) {
-		return nil, job
+	j := explain.JobThen(view, x)
+	if err != nil || !job.RunsPods(&j) {
+		return nil, j
 	}
 	k := &concern{Concern: store.ConcernOf(view.GetState(), attention.Waiting, s.now), open: true}
 	k.Execution = x.GetId()
 	k.SinceNs = wire.Nanos(since)
-	return k, job
+	return k, j
 }
 
 // absentWithPods returns the failed members that have a running attempt with a pod, as far as the caller sees.
@@ -160,8 +160,8 @@ func absentWithPods(c *gateway.Client) map[string]bool {
 	for _, m := range absent[:min(len(absent), maxAbsent)] {
 		for x := range runningOn(c, m.Name, "") {
 			view, _ := c.JobWithFormer(x.GetJobName()) // without it, no pod is known
-			job := explain.JobThen(view, x)
-			if jobs.RunsPods(&job) {
+			j := explain.JobThen(view, x)
+			if job.RunsPods(&j) {
 				found[m.Name] = true
 				break
 			}
@@ -198,12 +198,12 @@ const cureForPodAccess = "check kubernetes-namespace, the Role and the connectio
 	"until then, such a member is given pods only if no other member can run them"
 
 // cautionForPods returns what to consider before an execution is retried whose pod nobody has seen end, or "".
-func cautionForPods(job orrery.Job, x *orrerypb.ExecutionRecord) string {
+func cautionForPods(j job.Job, x *orrerypb.ExecutionRecord) string {
 	unseen := func(s *orrerypb.SlotRecord) bool {
 		all := s.GetAttempts()
-		return orrery.Outcome(s.GetOutcome()) == orrery.OutcomeLost && len(all) > 0 && all[len(all)-1].GetResult() == nil
+		return execution.Outcome(s.GetOutcome()) == execution.OutcomeLost && len(all) > 0 && all[len(all)-1].GetResult() == nil
 	}
-	if !jobs.RunsPods(&job) || job.Name != x.GetJobName() || !slices.ContainsFunc(x.GetSlots(), unseen) {
+	if !job.RunsPods(&j) || j.Name != x.GetJobName() || !slices.ContainsFunc(x.GetSlots(), unseen) {
 		return ""
 	}
 	return "its pod may have finished or may still be running: check " + explain.ListPods +

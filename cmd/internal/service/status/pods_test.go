@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -13,7 +13,7 @@ func TestAdviceForAWaitingPodRunsNoWorkTwice(t *testing.T) {
 	if !strings.Contains(waiting, "wait until it has ended, and retry only if") {
 		t.Errorf("waiting: %s", waiting)
 	}
-	cancelled := adviceForWait(&orrerypb.ExecutionRecord{Cancelling: string(orrery.ReasonUser)})
+	cancelled := adviceForWait(&orrerypb.ExecutionRecord{Cancelling: string(execution.ReasonUser)})
 	if strings.Contains(cancelled, "retry") || !strings.Contains(cancelled, "may still run") {
 		t.Errorf("being cancelled: %s", cancelled)
 	}

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -33,7 +33,7 @@ func (s *survey) adviceForHeld(k *concern) string {
 // addRestore adds what the latest restore has left unfinished.
 func addRestore(c *gateway.Client, s *api.Status) error {
 	settings, err := c.Settings()
-	reportRestore(s, settings, c.Sees(orrery.AllScopes))
+	reportRestore(s, settings, c.Sees(access.AllScopes))
 	return err
 }
 

@@ -6,11 +6,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -29,7 +30,7 @@ func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
 				"so it runs no job of a scope, and may show such jobs to any of its API clients: upgrade it", m.Member))
 		}
 	}
-	users, members := map[string]*orrery.Scope{}, c.Candidates()
+	users, members := map[string]*access.Scope{}, c.Candidates()
 	for _, name := range k.ScopeNames() {
 		scope := k.Scope(name)
 		for _, defect := range explain.Defects(c, scope, members) {
@@ -57,7 +58,7 @@ func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
 			users[user] = cmp.Or(users[user], scope)
 		}
 	}
-	if len(c.Caller().Rights.Where(orrery.RoleAdmin)) > 0 && k.Has(feature.Scopes) {
+	if len(c.Caller().Rights.Where(access.RoleAdmin)) > 0 && k.Has(feature.Scopes) {
 		tokens, _ := c.Tokens() // the other parts report a failure
 		ending = endingTokens(tokens, time.Now())
 	}
@@ -68,15 +69,15 @@ func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
 }
 
 // mayShareMembers reports whether a member can have the tags of two scopes.
-func mayShareMembers(a, b *orrery.Scope) bool {
-	return a.CheckJob(orrery.Job{Tags: b.Members}) == nil
+func mayShareMembers(a, b *access.Scope) bool {
+	return a.CheckJob(job.Job{Tags: b.Members}) == nil
 }
 
 // ambiguousRoles warns the admins of a scope of entries from an earlier release that a group can pass for.
 func ambiguousRoles(c *gateway.Client, k gateway.Catalog) (warnings []string) {
-	for _, name := range append([]string{orrery.AllScopes}, k.ScopeNames()...) {
+	for _, name := range append([]string{access.AllScopes}, k.ScopeNames()...) {
 		entries := store.AmbiguousEntries(k.Record(api.KindScope, name))
-		if len(entries) > 0 && c.Caller().Rights.May(orrery.RoleAdmin, name) && k.Has(feature.People) {
+		if len(entries) > 0 && c.Caller().Rights.May(access.RoleAdmin, name) && k.Has(feature.People) {
 			warnings = append(warnings, fmt.Sprintf("scope %s gives a role to %[2]s, and so also to any group of "+
 				"that name: write user:%[2]s or group:%[2]s",
 				name, entries[0]))

@@ -15,11 +15,11 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/podwait"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/withheld"
+	"github.com/orrery-scheduler/orrery/internal/access"
 )
 
 // maxItems is the maximum number of jobs, executions and members of each kind in a status, so that it fits on a screen.
@@ -127,8 +127,8 @@ func reportLeaderError(s *api.Status, leader string, err error) {
 	}
 }
 
-// check adds one kind of facts and problems to a status. It fails if the state cannot be read.
-type check func(*gateway.Client, *api.Status) error
+// inspection adds one kind of facts and problems to a status. It fails if the state cannot be read.
+type inspection func(*gateway.Client, *api.Status) error
 
 // build returns the status as this member sees it. For an overview it has more about jobs that need attention, and
 // lacks the warnings that need all jobs. Its findings are not settled yet.
@@ -142,7 +142,7 @@ func (r *Reporter) build(c *gateway.Client, forOverview bool) api.Status {
 }
 
 // collect runs the checks that every status has, and then more. complaints is nil if the workers are not asked.
-func (r *Reporter) collect(c *gateway.Client, complaints <-chan []complaint, more ...check) api.Status {
+func (r *Reporter) collect(c *gateway.Client, complaints <-chan []complaint, more ...inspection) api.Status {
 	standing := r.member.Standing()
 	s := api.Status{
 		Member:       r.self,
@@ -160,7 +160,7 @@ func (r *Reporter) collect(c *gateway.Client, complaints <-chan []complaint, mor
 	if s.Leader == "" {
 		noLeader.report(&s, subject{since: s.Since}, "%s knows no leader: %s", s.Member, standing.Waits)
 	}
-	if standing.Bugs != "" && c.Sees(orrery.AllScopes) { // they name jobs
+	if standing.Bugs != "" && c.Sees(access.AllScopes) { // they name jobs
 		bugs.report(&s, subject{}, "%s", standing.Bugs)
 	}
 	var withPods map[string]bool
@@ -182,8 +182,8 @@ func (r *Reporter) collect(c *gateway.Client, complaints <-chan []complaint, mor
 		heard = <-complaints
 	}
 	addWorkers(&s, c.Members(), heard, withPods)
-	checkSnapshot(&s, standing, c.Sees(orrery.AllScopes))
-	checks := []check{
+	checkSnapshot(&s, standing, c.Sees(access.AllScopes))
+	checks := []inspection{
 		func(*gateway.Client, *api.Status) error { return unread }, // or else the monitor would end absences
 		addCatalog, addRestore, addDropped, addUnreadable, addResources, addFills, r.addOutbox, r.addNext,
 		addOpen, addOrphans, addEarly, addBothSides, r.addScopes, addDisplaced, r.addReceivers,

@@ -20,7 +20,7 @@ const maxOfOneJob = 3
 
 // addAttention returns the check that adds the first jobs of each kind that need attention; for an overview, more of
 // them, with their latest runs.
-func (r *Reporter) addAttention(forOverview bool) check {
+func (r *Reporter) addAttention(forOverview bool) inspection {
 	return func(c *gateway.Client, s *api.Status) (err error) {
 		var f focus
 		if forOverview {

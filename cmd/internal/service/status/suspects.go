@@ -8,11 +8,12 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -23,11 +24,11 @@ const maxSuspects = 20_000
 
 // suspect is a job that may not run as its author expects.
 type suspect struct {
-	job       orrery.Job // only its name, scope and what decides its placement
-	variables []string   // that it takes from the agent
-	changes   []string   // that an upgrade made to its behavior
-	dates     string     // how its due times depend on its rules
-	noMember  bool       // it is due soon, and no member could run it
+	job       job.Job  // only its name, scope and what decides its placement
+	variables []string // that it takes from the agent
+	changes   []string // that an upgrade made to its behavior
+	dates     string   // how its due times depend on its rules
+	noMember  bool     // it is due soon, and no member could run it
 }
 
 // addSuspects warns of jobs that use variables which they do not inherit, that run as another scope's user, or that an
@@ -37,7 +38,7 @@ func (r *Reporter) addSuspects(c *gateway.Client, s *api.Status) error {
 	if err != nil {
 		return nil
 	}
-	members := slices.DeleteFunc(c.Candidates(), func(m orrery.Candidate) bool {
+	members := slices.DeleteFunc(c.Candidates(), func(m placement.Candidate) bool {
 		return slices.Contains(s.Failed, m.Member)
 	})
 	variables := r.withheld.Check(c.Context(), k, gateway.WithoutRemote(members)) // a status does not wait for those
@@ -105,7 +106,7 @@ func findSuspects(c *gateway.Client) (found []suspect, reuse bool, err error) {
 		return nil, false, err
 	}
 	deadlines := map[string]bool{} // the jobs that have a start_deadline
-	var afterFailure []orrery.Job  // older jobs that run after a failure
+	var afterFailure []job.Job     // older jobs that run after a failure
 	cluster := explain.Of(c, k, c.Candidates())
 	now := time.Now()
 	err = c.JobPages(
@@ -137,33 +138,33 @@ func findSuspects(c *gateway.Client) (found []suspect, reuse bool, err error) {
 	if err != nil {
 		return nil, reuse, err
 	}
-	for _, job := range afterFailure {
-		i := slices.IndexFunc(job.Needs, func(n orrery.Need) bool { return onFailure(n) && deadlines[n.Job] })
+	for _, j := range afterFailure {
+		i := slices.IndexFunc(j.Needs, func(n job.Need) bool { return onFailure(n) && deadlines[n.Job] })
 		if i >= 0 {
 			const change = "it no longer runs when a job that it needs misses its start_deadline, " +
 				"because that now counts as skipped; to run it in that case too, set on: always"
-			found = append(found, suspect{job: job, changes: []string{change}})
+			found = append(found, suspect{job: j, changes: []string{change}})
 		}
 	}
 	return found, reuse, nil
 }
 
-func onFailure(n orrery.Need) bool { return n.On == orrery.NeedFailure }
+func onFailure(n job.Need) bool { return n.On == job.NeedFailure }
 
 // placedLike returns a job with only its name, scope, needs and what decides its placement.
-func placedLike(j orrery.Job) orrery.Job {
-	return orrery.Job{
-		Name: j.Name, Metadata: map[string]string{orrery.ScopeKey: j.Scope()}, Needs: j.Needs, Tags: j.Tags,
+func placedLike(j job.Job) job.Job {
+	return job.Job{
+		Name: j.Name, Metadata: map[string]string{job.ScopeKey: j.Scope()}, Needs: j.Needs, Tags: j.Tags,
 		Executor: j.Executor, ExecutorConfig: map[string]string{"su": j.ExecutorConfig["su"]},
 	}
 }
 
 // changesSince returns what release 1.0.0 changed for a job that is older, as far as legacy does not undo it.
-func changesSince(j orrery.Job, cfg orrery.ClusterConfig, now time.Time) (all []string) {
+func changesSince(j job.Job, cfg job.ClusterConfig, now time.Time) (all []string) {
 	if j.Elsewhere() {
 		all = append(all, "elsewhere is a built-in executor now, which runs nothing; rename the plugin")
 	}
-	if _, has := j.Processors[orrery.ProcessorFiles]; has {
+	if _, has := j.Processors[option.ProcessorFiles]; has {
 		all = append(all,
 			"its new log files have mode 0600, so for a log collector run chgrp GROUP DIR and chmod g+rxs DIR")
 	}
@@ -179,19 +180,19 @@ func changesSince(j orrery.Job, cfg orrery.ClusterConfig, now time.Time) (all []
 
 // describeDates says that release 1.1.0 has moved the due times of a job, or that the current rules would. It returns
 // "" if neither is so within a year.
-func describeDates(j orrery.Job, moved bool, cfg orrery.ClusterConfig, now time.Time) string {
-	if !jobs.KeepsRules(j) || !jobs.CountsWorkingDates(j) {
+func describeDates(j job.Job, moved bool, cfg job.ClusterConfig, now time.Time) string {
+	if !job.KeepsRules(j) || !job.CountsWorkingDates(j) {
 		return ""
 	}
 	other := j
 	other.Rules = schedule.Rules6
-	if was, is, differs := jobs.FirstMove(other, j, cfg, now); moved && differs {
+	if was, is, differs := job.FirstMove(other, j, cfg, now); moved && differs {
 		return fmt.Sprintf("was stored by release 1.0.0, and 1.1.0 has moved its dates, such as %s to %s: "+
 			"write rules: 6 for the former dates, or rules: 8 to count W in the month of the execution's date", was, is)
 	}
 	other.Rules = schedule.CurrentRules
-	other.Former = jobs.Replacing(other, j, cfg, now)
-	if is, would, differs := jobs.FirstMove(j, other, cfg, now); differs {
+	other.Former = job.Replacing(other, j, cfg, now)
+	if is, would, differs := job.FirstMove(j, other, cfg, now); differs {
 		return fmt.Sprintf("counts working days (W) as an earlier release did (rules: %d), "+
 			"not in the month of the execution's date: "+
 			"rules: 8 corrects that, and moves the execution of %s to %s", j.Rules, is, would)

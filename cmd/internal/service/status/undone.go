@@ -10,11 +10,15 @@ import (
 
 	"github.com/kballard/go-shellquote"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -25,21 +29,21 @@ const maxWorkLabel = 80
 // Dismiss lets undone work of a job go, and returns what the job still needs attention for. The error is Conflict if
 // the request selects nothing.
 func (r *Reporter) Dismiss(c *gateway.Client, job string, request api.Dismiss) ([]api.Attention, error) {
-	var id orrery.ExecutionID
-	var date orrery.Date
+	var id execution.ID
+	var date schedule.Date
 	var invalidID, invalidDate error
 	if request.Execution != "" {
 		id, _, invalidID = api.ParseExecutionID(request.Execution)
 	}
 	if request.Date != "" {
-		date, invalidDate = orrery.ParseDate(request.Date)
+		date, invalidDate = schedule.ParseDate(request.Date)
 	}
 	command := &orrerypb.Dismiss{Job: job, Execution: uint64(id), Date: int32(date), Note: request.Note}
 	if err := c.Unless(cmp.Or(invalidID, invalidDate)).Dismiss(command); err != nil {
 		return nil, err
 	}
 	left, err := r.Attention(c, job)
-	if orrery.CodeOf(err) == orrery.NotFound { // it was deleted before a repetition of the request
+	if check.CodeOf(err) == check.NotFound { // it was deleted before a repetition of the request
 		return []api.Attention{}, nil
 	}
 	return left, err
@@ -53,7 +57,7 @@ func addWork(a *api.Attention, k *concern) {
 	a.More = int(k.More)
 	switch k.Kind {
 	case attention.Late:
-		a.Date = orrery.Date(k.Late.GetDate()).String()
+		a.Date = schedule.Date(k.Late.GetDate()).String()
 		a.Dismissible = true
 	case attention.Stranded:
 		a.Behind = api.FormatID(work.GetBehind())
@@ -63,7 +67,7 @@ func addWork(a *api.Attention, k *concern) {
 	}
 	a.Execution = cmp.Or(a.Execution, api.FormatID(work.GetExecution()))
 	if work.GetOwed() && work.Date != 0 {
-		a.Date = orrery.Date(work.Date).String()
+		a.Date = schedule.Date(work.Date).String()
 		a.Booking = work.Booking
 		a.Params = shownParams(work.Values)
 		a.Due = wire.Time(work.Occurrence)
@@ -82,7 +86,7 @@ func shownParams(values *orrerypb.Values) map[string]string {
 	shown := map[string]string{}
 	maps.Copy(shown, values.Plain)
 	for name := range values.Sealed {
-		shown[name] = orrery.Redacted
+		shown[name] = option.Redacted
 	}
 	return shown
 }
@@ -123,7 +127,7 @@ func whyForgotten(k *concern) string {
 // cureWithoutRepair returns the cure for owed work that has no execution to retry.
 func cureWithoutRepair(k *concern) api.Cure {
 	work := k.GetUndone()
-	date := orrery.Date(work.GetDate()).String()
+	date := schedule.Date(work.GetDate()).String()
 	cure, command := api.Cure{Action: api.CureDismiss, Job: k.Job}, []string{"orrery", "job", "dismiss", k.Job}
 	switch {
 	case work == nil:
@@ -161,15 +165,15 @@ func cureWithoutRepair(k *concern) api.Cure {
 
 // fromArchive returns a retry instead of the given cure if the failed execution of a concern has left the history, and
 // can be retried from the archive. It does not read the archive, which may be slow or away.
-func (s *survey) fromArchive(cure api.Cure, k *concern, job orrery.Job) api.Cure {
+func (s *survey) fromArchive(cure api.Cure, k *concern, j job.Job) api.Cure {
 	work := k.GetUndone()
 	isForgotten := k.Kind == attention.Failed && k.Execution == 0 && work.GetExecution() != 0 && k.Culprit == k.Job
 	if !isForgotten || (cure.Action != api.CureRun && cure.Action != api.CureDismiss) {
 		return cure
 	}
 	hasSecrets := len(work.Values.GetSealed()) > 0
-	isUnarchived := func(need orrery.Need) bool { return gateway.TakesUnarchived(job, need.Job) }
-	lacksInput := work.Chained && (hasSecrets || slices.ContainsFunc(job.Needs, isUnarchived))
+	isUnarchived := func(need job.Need) bool { return gateway.TakesUnarchived(j, need.Job) }
+	lacksInput := work.Chained && (hasSecrets || slices.ContainsFunc(j.Needs, isUnarchived))
 	isOfBooking := work.Booking != "" && !work.Chained // its cure begins with orrery booking retry
 	if lacksInput || isOfBooking {
 		return cure

@@ -15,8 +15,9 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 const (
@@ -59,19 +60,19 @@ func New(self string, own []string, ask Ask) *Names {
 }
 
 // of returns the names that each of the members withholds.
-func (n *cache) of(ctx context.Context, members []orrery.Candidate) map[string][]string {
+func (n *cache) of(ctx context.Context, members []placement.Candidate) map[string][]string {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askTimeout) // other callers share the answers
 	defer cancel()
 	all := map[string][]string{}
 	if n.lock.Acquire(ctx, 1) == nil {
 		defer n.lock.Release(1)
 		maps.DeleteFunc(n.answers, func(_ string, a answer) bool { return time.Since(a.at) > cacheFor })
-		unknown := slices.DeleteFunc(slices.Clone(members), func(m orrery.Candidate) bool {
+		unknown := slices.DeleteFunc(slices.Clone(members), func(m placement.Candidate) bool {
 			_, known := n.answers[m.Member]
 			return known || m.Member == n.self
 		})
 		answers := make([][]string, len(unknown))
-		gateway.InParallel(unknown, func(i int, m orrery.Candidate) error {
+		gateway.InParallel(unknown, func(i int, m placement.Candidate) error {
 			answers[i] = n.ask(ctx, m.Member)
 			return nil
 		})
@@ -90,16 +91,16 @@ func (n *cache) of(ctx context.Context, members []orrery.Candidate) map[string][
 // job uses any.
 type Check struct {
 	catalog gateway.Catalog
-	members []orrery.Candidate
+	members []placement.Candidate
 
 	ordinary, remote func() map[string][]string // sorted, by member
 }
 
 // Check returns a check against the members.
-func (n *Names) Check(ctx context.Context, k gateway.Catalog, members []orrery.Candidate) Check {
+func (n *Names) Check(ctx context.Context, k gateway.Catalog, members []placement.Candidate) Check {
 	once := func(from *cache, remote bool) func() map[string][]string {
 		return sync.OnceValue(func() map[string][]string {
-			return from.of(ctx, slices.DeleteFunc(slices.Clone(members), func(m orrery.Candidate) bool {
+			return from.of(ctx, slices.DeleteFunc(slices.Clone(members), func(m placement.Candidate) bool {
 				return gateway.IsRemote(m) != remote
 			}))
 		})
@@ -112,12 +113,12 @@ type Lack struct{ Variables, Members []string }
 
 // Lack returns which of a job's outer variables it lacks. Only members that may run the job count, so a team learns
 // nothing about the others.
-func (c Check) Lack(job orrery.Job, variables []string) (l Lack) {
+func (c Check) Lack(job job.Job, variables []string) (l Lack) {
 	if len(variables) == 0 {
 		return l
 	}
 	wanted := job.Placement(c.catalog.Config)
-	p := orrery.Placement{
+	p := placement.Placement{
 		Tags:        wanted.Tags,
 		Scope:       wanted.Scope,
 		Executor:    wanted.Executor,
@@ -149,7 +150,7 @@ func (c Check) Lack(job orrery.Job, variables []string) (l Lack) {
 
 // Warnings returns the warning about a job that a caller has submitted. Callers that may not write it get none: they
 // could try out names.
-func (c Check) Warnings(caller *gateway.Client, job orrery.Job) []string {
+func (c Check) Warnings(caller *gateway.Client, job job.Job) []string {
 	if !caller.SeesSecrets(job.Scope()) {
 		return nil
 	}

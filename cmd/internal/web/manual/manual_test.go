@@ -107,7 +107,7 @@ func TestReleasedAddressesKeepWorking_golden(t *testing.T) {
 }
 
 func TestQuestionsFindTheirAnswers_golden(t *testing.T) {
-	text, err := os.ReadFile("../../../../internal/repotest/testdata/questions.txt")
+	text, err := os.ReadFile("testdata/questions.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

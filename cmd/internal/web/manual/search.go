@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // Sections are ranked by BM25F: a term counts by its rarity and by where it stands, and each repetition counts less.
@@ -142,7 +142,7 @@ func (x *index) guess(term string) string {
 	if longer := x.withPrefix(term); len(longer) > 0 {
 		return slices.MaxFunc(longer, func(a, b string) int { return len(x.weights[a]) - len(x.weights[b]) })
 	}
-	return orrery.Nearest(term, x.withPrefix(fmt.Sprintf("%.2s", term)))
+	return check.Nearest(term, x.withPrefix(fmt.Sprintf("%.2s", term)))
 }
 
 func (x *index) withPrefix(prefix string) []string {

@@ -12,12 +12,12 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/grpclog"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/link"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // Command returns `orrery agent`, which runs a member until the command's context ends.
@@ -72,7 +72,7 @@ func runAgent(ctx context.Context, release string, load func() (config.Config, [
 	for _, notice := range notices {
 		log.Warn(notice)
 	}
-	log.Info("time zones", "release", orrery.ZoneRelease())
+	log.Info("time zones", "release", schedule.ZoneRelease())
 	// Silence gRPC's own log: the transport between members already logs the failures that matter.
 	grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, io.Discard))
 	r := reloader{

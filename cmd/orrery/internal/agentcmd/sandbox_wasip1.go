@@ -11,12 +11,12 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/sandbox/tap"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/internal/instrument"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -197,7 +197,7 @@ func (s *simulation) Emitted(actor string, event any) {
 // textOf describes an event.
 func textOf(event any) string {
 	switch e := event.(type) {
-	case orrery.Probe:
+	case instrument.Probe:
 		return e.Name
 	case actors.AttemptBegun:
 		return fmt.Sprintf("%s of %s", e.Attempt, e.Job)

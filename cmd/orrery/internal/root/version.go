@@ -6,14 +6,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // versionLine is the output of orrery version and orrery --version.
 func versionLine(release string) string {
 	return fmt.Sprintf("orrery %s (%s, %s/%s, time zones %s)\n",
-		release, runtime.Version(), runtime.GOOS, runtime.GOARCH, orrery.ZoneRelease())
+		release, runtime.Version(), runtime.GOOS, runtime.GOARCH, schedule.ZoneRelease())
 }
 
 func versionCommand() *cobra.Command {

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
@@ -46,7 +46,7 @@ type conversion struct {
 // Convert returns a valid job, or an error with code Invalid. The notes are set in both cases, since a misplaced field
 // may explain a missing one.
 func (m Manifest) Convert(to Target) (Result, error) {
-	c := &conversion{job: api.Job{Name: to.Name, Tags: to.Tags, Executor: orrery.ExecutorKubernetes}}
+	c := &conversion{job: api.Job{Name: to.Name, Tags: to.Tags, Executor: option.ExecutorKubernetes}}
 	c.root = object{fields: normalizedMap(m.fields), report: &c.report}.as(topLevel)
 	c.metadata = c.root.child("metadata").as(metadataLevel)
 	c.cronSpec = c.root.child("spec").as(cronLevel)
@@ -66,7 +66,7 @@ func (m Manifest) Convert(to Target) (Result, error) {
 	c.notePolicies()
 	c.convertPod()
 	if c.err == nil {
-		_, c.err = c.job.ToDomain(orrery.ClusterConfig{})
+		_, c.err = c.job.ToDomain(job.ClusterConfig{})
 	}
 	if c.err != nil {
 		return Result{Notes: misplaced}, c.err
@@ -155,10 +155,10 @@ const (
 func (c *conversion) convertLimits() {
 	switch c.cronSpec.choice("concurrencyPolicy", "Allow", "Forbid", "Replace") {
 	case "Forbid": // the controller starts the latest missed time as soon as no Job is active
-		c.job.Overlap = orrery.OverlapQueue.String()
-		c.job.QueueKeep = orrery.QueueKeepLatest.String()
+		c.job.Overlap = job.OverlapQueue.String()
+		c.job.QueueKeep = job.QueueKeepLatest.String()
 	case "Replace":
-		c.job.Overlap = orrery.OverlapReplace.String()
+		c.job.Overlap = job.OverlapReplace.String()
 		c.job.Delivery = "at_least_once" // Kubernetes lets them overlap too, and a lease would shorten the grace
 		c.note("Replace: the new pod waits until the old one has ended, unless its member is lost")
 	}

@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
@@ -210,7 +210,7 @@ func FuzzConvert(f *testing.F) {
 			if err != nil {
 				t.Fatalf("%v in\n%s", err, printed)
 			}
-			problems := again[0].Problems(orrery.ClusterConfig{})
+			problems := again[0].Problems(job.ClusterConfig{})
 			if keys := api.DifferingKeys(result.Job, again[0].Job); len(keys)+len(problems) > 0 {
 				t.Fatalf("problems %v and changed keys %v in\n%s", problems, keys, printed)
 			}

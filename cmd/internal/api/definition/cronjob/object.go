@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
@@ -25,7 +24,7 @@ func (r *report) note(format string, args ...any) {
 
 func (r *report) fail(format string, args ...any) {
 	if r.err == nil {
-		r.err = orrery.Invalidf(format, args...)
+		r.err = check.Invalidf(format, args...)
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
@@ -53,7 +52,7 @@ func (c *conversion) convertPod() {
 	if metadata := c.podMetadata(); len(metadata) > 0 {
 		pod["metadata"] = metadata
 	}
-	text, _ := orrery.OptionValue("pod", pod) // checkSource has encoded the same values
+	text, _ := option.TextOf("pod", pod) // checkSource has encoded the same values
 	c.job.ExecutorConfig = map[string]string{"pod": text}
 	if len(spec.list("containers")) > 1 {
 		c.job.ExecutorConfig["ends_with"] = option.EndsWithAll

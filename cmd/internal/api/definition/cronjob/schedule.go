@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
@@ -54,7 +54,7 @@ func (c *conversion) convertSchedule(to Target) {
 		return
 	}
 	c.convertLateness(s, to.Now)
-	spec.DST = orrery.DST{Gap: orrery.GapSkip, Repeat: orrery.RepeatBoth}
+	spec.DST = schedule.DST{Gap: schedule.GapSkip, Repeat: schedule.RepeatBoth}
 	byClock, err := schedule.Parse(spec)
 	if err != nil || differAtDST(s, byClock, to.Now) {
 		c.job.DST = &api.DST{Gap: spec.DST.Gap.String(), Repeat: spec.DST.Repeat.String()}
@@ -113,7 +113,7 @@ func (c *conversion) convertLateness(s *schedule.Schedule, now time.Time) {
 	if window > day {
 		c.job.MisfireWindow = api.DurationOrDefault(window)
 	}
-	if c.job.Overlap == orrery.OverlapQueue.String() && time.Duration(c.job.Deadline) > shortest {
+	if c.job.Overlap == job.OverlapQueue.String() && time.Duration(c.job.Deadline) > shortest {
 		c.note("deadline includes the wait for the previous execution, which activeDeadlineSeconds did not: " +
 			"raise it, or use timeout")
 	}

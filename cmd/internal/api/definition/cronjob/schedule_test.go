@@ -5,8 +5,9 @@ import (
 
 	"github.com/robfig/cron/v3"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/heavytest"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // Kubernetes computes due times with robfig/cron.
@@ -30,14 +31,14 @@ func TestDueTimesAreThoseOfKubernetes_heavy(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%s: %v", text, err)
 			}
-			job, _ := result.Job.ToDomain(orrery.ClusterConfig{})
-			ours, err := orrery.ParseSchedule(job.ScheduleSpec(orrery.ClusterConfig{}, target.Now))
+			j, _ := result.Job.ToDomain(job.ClusterConfig{})
+			ours, err := schedule.Parse(j.ScheduleSpec(job.ClusterConfig{}, target.Now))
 			if err != nil {
 				t.Fatal(err)
 			}
 			for at := target.Now; at.Year() == target.Now.Year(); at = ours.Next(at) {
 				if got, want := ours.Next(at), theirs.Next(at); !got.Equal(want) {
-					t.Fatalf("%q in %s, as %q: due at %v, want %v", text, zone, job.Schedule, got, want)
+					t.Fatalf("%q in %s, as %q: due at %v, want %v", text, zone, j.Schedule, got, want)
 				}
 			}
 		}

@@ -11,8 +11,9 @@ import (
 
 	"github.com/kballard/go-shellquote"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // Source describes the origin of a crontab.
@@ -39,24 +40,24 @@ func Jobs(entries []Entry, from Source, taken map[string]bool) (jobs []api.Job, 
 	}
 	for i, name := range from.names(entries, taken) {
 		e := &entries[i]
-		job, notes := convert(name, e)
+		j, notes := convert(name, e)
 		if origin := from.Origin; origin != (api.Origin{}) {
 			origin.User = cmp.Or(e.User, from.User)
 			origin.Command = api.Fingerprint(e.Command)
-			origin.Line = fingerprints(job)
-			origin.SetIn(&job)
+			origin.Line = fingerprints(j)
+			origin.SetIn(&j)
 		}
 		if e.Job != "" && e.Job != name {
 			notes = append(notes, VarJob+"="+e.Job+" already names another line")
 		}
 		e.Job = ""
-		if _, err := job.ToDomain(orrery.ClusterConfig{}); err != nil {
+		if _, err := j.ToDomain(job.ClusterConfig{}); err != nil {
 			problems = append(problems, Problem{Line: e.Line, Text: "is skipped: " + err.Error(), Lost: true})
 			continue
 		}
 		taken[name] = true
 		e.Job = name
-		jobs = append(jobs, job)
+		jobs = append(jobs, j)
 		for _, text := range notes {
 			problems = append(problems, Problem{Line: e.Line, Text: name + ": " + text})
 		}
@@ -69,7 +70,7 @@ func (s Source) job(name string, e *Entry) (job api.Job, notes []string) {
 	config := map[string]string{"command": e.Command, "shell": "true"}
 	job = api.Job{
 		Name: name, Description: e.Comment, Schedule: e.Schedule, Timezone: s.Zone, Tags: s.Tags,
-		Executor: orrery.ExecutorShell, ExecutorConfig: config,
+		Executor: option.ExecutorShell, ExecutorConfig: config,
 	}
 	user := cmp.Or(e.User, s.User)
 	if s.Home != nil && !strings.HasPrefix(e.Command, "cd /") {
@@ -111,15 +112,15 @@ func (e Entry) HasMailTo() bool {
 // mailboxOf returns the address to which cron mails the output of a user's commands, or "" if the name is none.
 func mailboxOf(user string) string {
 	name, _, _ := strings.Cut(user, ":")
-	if _, err := orrery.MailAddresses(name); err != nil {
+	if _, err := job.MailAddresses(name); err != nil {
 		return ""
 	}
 	return name
 }
 
 // setVariables applies the variables of a crontab as cron does. notes are differences that the user should check.
-func setVariables(job *api.Job, all []Variable) (notes []string) {
-	config, env := job.ExecutorConfig, map[string]any{}
+func setVariables(j *api.Job, all []Variable) (notes []string) {
+	config, env := j.ExecutorConfig, map[string]any{}
 	for _, v := range all {
 		switch v.Name {
 		case "SHELL":
@@ -128,13 +129,13 @@ func setVariables(job *api.Job, all []Variable) (notes []string) {
 				env[v.Name] = v.Value // programs such as flock -c start the shell that it names
 			}
 		case "MAILTO":
-			if _, err := orrery.MailAddresses(v.Value); err != nil {
+			if _, err := job.MailAddresses(v.Value); err != nil {
 				notes = append(notes, "gets no owner_email: MAILTO "+err.Error())
 			} else {
-				job.OwnerEmail = v.Value
+				j.OwnerEmail = v.Value
 			}
 		case "CRON_TZ":
-			job.Timezone = v.Value
+			j.Timezone = v.Value
 		case "RANDOM_DELAY":
 			notes = append(notes,
 				"RANDOM_DELAY="+v.Value+" has no effect: use ~ as the minute to spread jobs over the hour")
@@ -143,13 +144,13 @@ func setVariables(job *api.Job, all []Variable) (notes []string) {
 			env[v.Name] = v.Value
 		default:
 			env[v.Name] = v.Value
-			if warning := variableWarning(v, job); warning != "" {
+			if warning := variableWarning(v, j); warning != "" {
 				notes = append(notes, warning)
 			}
 		}
 	}
 	if len(env) > 0 {
-		config["env"], _ = orrery.OptionValue("env", env) // never fails for strings
+		config["env"], _ = option.TextOf("env", env) // never fails for strings
 	}
 	return notes
 }

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // A job remembers a fingerprint of each key that its last import has decided. The next import can thus tell, key by key,
@@ -65,7 +65,7 @@ func copyProgram(to *api.Job, from api.Job) {
 }
 
 func variablesOf(j api.Job) string {
-	options, _ := orrery.ExecutorOptions(orrery.ExecutorShell)
+	options, _ := option.OfExecutor(option.ExecutorShell)
 	env := map[string]string{}
 	for _, v := range options.Read(j.ExecutorConfig).Variables("env") {
 		env[v.Name] = v.Value
@@ -82,7 +82,7 @@ func (k key) fingerprint(j api.Job) string {
 
 // fingerprints returns [api.Origin.Line] for the job of a line, or "" if that job is only watched.
 func fingerprints(j api.Job) (all string) {
-	if j.Executor != orrery.ExecutorShell {
+	if j.Executor != option.ExecutorShell {
 		return ""
 	}
 	for _, k := range keys {
@@ -115,7 +115,7 @@ func Merge(line, stored api.Job, p Precedence) Merger {
 	}
 	m := Merger{Job: line}
 	origin, former := api.OriginOf(line.Metadata), api.OriginOf(stored.Metadata)
-	if line.Executor != orrery.ExecutorShell || stored.Executor == orrery.ExecutorElsewhere {
+	if line.Executor != option.ExecutorShell || stored.Executor == option.ExecutorElsewhere {
 		origin.Line = fingerprints(line)
 		origin.SetIn(&m.Job)
 		return m

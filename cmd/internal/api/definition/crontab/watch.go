@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // A watched crontab has orrery as its SHELL, and these variables. Its lines with commands are unchanged, so cron
@@ -54,7 +54,7 @@ func (s Source) watchedJob(name string, e *Entry) (job api.Job, notes []string) 
 		Schedule:    e.Schedule,
 		Timezone:    moved.Timezone,
 		OwnerEmail:  moved.OwnerEmail,
-		Executor:    orrery.ExecutorElsewhere,
+		Executor:    option.ExecutorElsewhere,
 	}
 	if !e.HasMailTo() {
 		job.OwnerEmail = s.MailTo // the user still gets cron's own mail

@@ -15,8 +15,9 @@ import (
 
 	"golang.org/x/text/encoding/japanese"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // File is the content of a file, in any encoding that [text.Decode] accepts. Japan's official list may be in Shift JIS.
@@ -27,8 +28,8 @@ type File struct {
 
 // Options select the holidays of a file.
 type Options struct {
-	Today  orrery.Date // decides which rules have begun, and how far those without an end are listed
-	Region string      // such as DE-BY or scotland; "": only the holidays of the whole country
+	Today  schedule.Date // decides which rules have begun, and how far those without an end are listed
+	Region string        // such as DE-BY or scotland; "": only the holidays of the whole country
 
 	// Only and Except are parts of titles or categories, in any case. A title that Only names is kept even if it looks
 	// like a working day.
@@ -48,7 +49,7 @@ func (o Options) option(name string) string {
 // Read returns the dates of all files as one calendar, sorted, each once. Its Name is a suggestion, and may be "".
 // Each note begins with a file and line, and says what was left out there or needs a look; notes come with an
 // error too. The error has code Invalid.
-func Read(files []File, o Options) (c orrery.Calendar, notes []string, err error) {
+func Read(files []File, o Options) (c schedule.Calendar, notes []string, err error) {
 	r := reader{Options: o, labels: map[string]string{}, noted: map[string]*repeated{}}
 	for _, f := range files {
 		r.file = f.Name
@@ -56,16 +57,16 @@ func Read(files []File, o Options) (c orrery.Calendar, notes []string, err error
 			return c, r.notes, text.In(f.Name, err)
 		}
 	}
-	c = orrery.Calendar{Name: "holidays", Description: r.title}
+	c = schedule.Calendar{Name: "holidays", Description: r.title}
 	for dates, label := range r.labels {
 		c.Dates = append(c.Dates, strings.TrimSpace(dates+" "+label))
 	}
 	slices.Sort(c.Dates)
 	switch {
 	case c.Dates == nil:
-		err = orrery.Invalidf("no holidays found: expected all-day events, or entries with a date")
+		err = check.Invalidf("no holidays found: expected all-day events, or entries with a date")
 	case o.Region != "" && !r.hasRegions:
-		err = orrery.Invalidf("region %s: the files have no regions; export the calendar of that region instead",
+		err = check.Invalidf("region %s: the files have no regions; export the calendar of that region instead",
 			o.Region)
 	default:
 		err = c.Validate()
@@ -81,12 +82,12 @@ func Read(files []File, o Options) (c orrery.Calendar, notes []string, err error
 type Year struct{ Year, Days int }
 
 // Years counts the days of a calendar in this year and the next two, so that a person can check it.
-func Years(c orrery.Calendar, today orrery.Date) (all []Year) {
-	set := orrery.NewCalendars(c)
+func Years(c schedule.Calendar, today schedule.Date) (all []Year) {
+	set := schedule.NewCalendars(c)
 	first, _, _ := today.Civil()
 	for year := first; year < first+3; year++ {
 		days := 0
-		for date := orrery.NewDate(year, time.January, 1); date <= orrery.NewDate(year, time.December, 31); date++ {
+		for date := schedule.NewDate(year, time.January, 1); date <= schedule.NewDate(year, time.December, 31); date++ {
 			if _, has := set.On(c.Name, date); has {
 				days++
 			}
@@ -97,7 +98,7 @@ func Years(c orrery.Calendar, today orrery.Date) (all []Year) {
 }
 
 // Summary is [Years] as a line of text.
-func Summary(c orrery.Calendar, today orrery.Date) string {
+func Summary(c schedule.Calendar, today schedule.Date) string {
 	var years []string
 	for _, y := range Years(c, today) {
 		years = append(years, fmt.Sprintf("%d in %d", y.Days, y.Year))
@@ -195,7 +196,7 @@ func (r *reader) add(dates, label string) {
 }
 
 // span returns the entry for some days.
-func span(first, last orrery.Date) string {
+func span(first, last schedule.Date) string {
 	if last == first {
 		return first.String()
 	}
@@ -203,7 +204,7 @@ func span(first, last orrery.Date) string {
 }
 
 func valid(entry string) bool {
-	return orrery.Calendar{Name: "holidays", Dates: []string{entry}}.Validate() == nil
+	return schedule.Calendar{Name: "holidays", Dates: []string{entry}}.Validate() == nil
 }
 
 // maxLabel is longer than the name of any holiday, in bytes.

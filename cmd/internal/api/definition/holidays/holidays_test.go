@@ -9,8 +9,9 @@ import (
 
 	"golang.org/x/text/encoding/japanese"
 
-	"github.com/orrery-scheduler/orrery"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // outcome shows the dates and the notes, or the error.
@@ -18,7 +19,7 @@ func outcome(region string, texts ...string) string {
 	return outcomeWith(Options{Region: region}, texts...)
 }
 
-var today = orrery.NewDate(2027, time.January, 1)
+var today = schedule.NewDate(2027, time.January, 1)
 
 func outcomeWith(o Options, texts ...string) string {
 	o.Today = today
@@ -86,7 +87,7 @@ func TestRules(t *testing.T) {
 
 // An entry must have the days that the library lists for its rule.
 func TestAnEntryHasTheDaysOfItsRule(t *testing.T) {
-	first, entries := orrery.NewDate(2027, time.May, 6), 0
+	first, entries := schedule.NewDate(2027, time.May, 6), 0
 	for _, freq := range []string{"DAILY", "WEEKLY", "MONTHLY", "MONTHLY;INTERVAL=12", "YEARLY"} {
 		for _, month := range []string{"", "BYMONTH=5", "BYMONTH=7"} {
 			for _, days := range []string{
@@ -102,7 +103,7 @@ func TestAnEntryHasTheDaysOfItsRule(t *testing.T) {
 					continue
 				}
 				entries++
-				set := orrery.NewCalendars(orrery.Calendar{Dates: []string{r.entry()}})
+				set := schedule.NewCalendars(schedule.Calendar{Dates: []string{r.entry()}})
 				starts, _ := r.starts(first, first+800)
 				for date := first + 1; date <= first+800; date++ {
 					if _, has := set.On("", date); has != slices.Contains(starts, date) {
@@ -317,7 +318,7 @@ func TestTitlesSelect(t *testing.T) {
 }
 
 func TestSummary(t *testing.T) {
-	got := Summary(orrery.Calendar{Name: "shop", Dates: []string{"12-25", "2027-12-24..2028-01-02"}}, today)
+	got := Summary(schedule.Calendar{Name: "shop", Dates: []string{"12-25", "2027-12-24..2028-01-02"}}, today)
 	if want := "days in calendar shop: 8 in 2027, 3 in 2028, 1 in 2029"; got != want {
 		t.Errorf("got %q", got)
 	}
@@ -401,7 +402,7 @@ func FuzzRead(f *testing.F) {
 	f.Add([]byte(calendar("DTSTART:20270506 RRULE:FREQ=MONTHLY;BYDAY=1MO;COUNT=3")))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		_, _, err := Read([]File{{"f", data}}, Options{Today: today})
-		if err != nil && orrery.CodeOf(err) != orrery.Invalid {
+		if err != nil && check.CodeOf(err) != check.Invalid {
 			t.Error(err)
 		}
 	})

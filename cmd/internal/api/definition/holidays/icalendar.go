@@ -13,7 +13,7 @@ import (
 
 	"github.com/teambition/rrule-go"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // The libraries for iCalendar know no line numbers, and reject a file for one malformed line. What they
@@ -91,7 +91,7 @@ func (r *reader) readICalendar(text string) error {
 		return errorAt(len(lines), "the file is cut off: expected END:%s", oneLine(open[len(open)-1]))
 	}
 	r.title = cmp.Or(r.title, oneLine(unescaper.Replace(head["X-WR-CALNAME"])))
-	zone, _ := orrery.LoadZone(head["X-WR-TIMEZONE"]) // without it, times in UTC are read as they are
+	zone, _ := schedule.LoadZone(head["X-WR-TIMEZONE"]) // without it, times in UTC are read as they are
 	replaced, usual := map[string]string{}, usageOf(events)
 	for _, e := range events {
 		if id := e.values["RECURRENCE-ID"]; id != "" {
@@ -131,7 +131,7 @@ func (r *reader) addEvent(e event, usual usage, zone *time.Location) error {
 	if err := cmp.Or(err, errExcept, errMore); err != nil {
 		return err
 	}
-	starts := []orrery.Date{first}
+	starts := []schedule.Date{first}
 	if e.values["RRULE"] != "" {
 		rule, err := parseRule(e.values["RRULE"], first, zone)
 		if err != nil {
@@ -155,7 +155,7 @@ func (r *reader) addEvent(e event, usual usage, zone *time.Location) error {
 }
 
 // repeating returns the one entry that has the days of a rule from today on, or "". last ends its first event.
-func (r *reader) repeating(rule rule, last orrery.Date) string {
+func (r *reader) repeating(rule rule, last schedule.Date) string {
 	entry := rule.entry()
 	if last > rule.first {
 		if entry != yearly(rule.first) || last-rule.first >= 365 {
@@ -166,7 +166,7 @@ func (r *reader) repeating(rule rule, last orrery.Date) string {
 	if !rule.isEndless() || !valid(entry) {
 		return ""
 	}
-	days := orrery.NewCalendars(orrery.Calendar{Dates: []string{entry}})
+	days := schedule.NewCalendars(schedule.Calendar{Dates: []string{entry}})
 	for date := r.Today; date < rule.first; date++ {
 		r.work++
 		if _, early := days.On("", date); early {
@@ -184,12 +184,12 @@ const (
 
 // list returns the days of a rule. One without an end is written out for some years after a date. Of a frequent one,
 // the past is left out but for a year.
-func (r *reader) list(rule rule, e event, after orrery.Date) []orrery.Date {
-	from, years := orrery.Date(0), orrery.Date(listedYears)
+func (r *reader) list(rule rule, e event, after schedule.Date) []schedule.Date {
+	from, years := schedule.Date(0), schedule.Date(listedYears)
 	if rule.Freq != rrule.YEARLY && rule.Interval < 12 {
 		from, years = r.Today-366, frequentYears
 	}
-	to := orrery.NewDate(lastYear, time.December, 31)
+	to := schedule.NewDate(lastYear, time.December, 31)
 	if rule.isEndless() || (rule.Until.Year() > lastYear && years == frequentYears) {
 		to = min(to, after+years*365)
 		r.note(e.line, e.values["SUMMARY"], "is listed until %s: a calendar cannot express its rule", to)
@@ -206,18 +206,18 @@ const (
 	workPerDate = 100
 )
 
-func yearly(d orrery.Date) string { return d.String()[len("2027-"):] }
+func yearly(d schedule.Date) string { return d.String()[len("2027-"):] }
 
 // span returns the first and last day of an all-day event.
-func (e event) span(zone *time.Location) (first, last orrery.Date, err error) {
+func (e event) span(zone *time.Location) (first, last schedule.Date, err error) {
 	first, from, err := parseTime("DTSTART", e.values["DTSTART"], zone)
 	end, until := first, from
 	if text := e.values["DTEND"]; text != "" && err == nil {
 		end, until, err = parseTime("DTEND", text, zone)
 	} else if text := e.values["DURATION"]; text != "" && err == nil {
 		var length time.Duration
-		length, err = orrery.ParseDuration(strings.TrimPrefix(text, "+"))
-		end, until = first+orrery.Date(length/(24*time.Hour)), length%(24*time.Hour)
+		length, err = schedule.ParseDuration(strings.TrimPrefix(text, "+"))
+		end, until = first+schedule.Date(length/(24*time.Hour)), length%(24*time.Hour)
 	}
 	if until >= 24*time.Hour-time.Minute { // 23:59 is meant as the end of the day
 		end, until = end+1, 0
@@ -234,7 +234,7 @@ func (e event) span(zone *time.Location) (first, last orrery.Date, err error) {
 }
 
 // dates returns the dates in a property that lists some.
-func (e event) dates(name string, zone *time.Location) (all []orrery.Date, err error) {
+func (e event) dates(name string, zone *time.Location) (all []schedule.Date, err error) {
 	for text := range strings.FieldsFuncSeq(e.values[name], func(r rune) bool { return r == ',' }) {
 		date, _, err := parseTime(name, text, zone)
 		if err != nil {
@@ -247,7 +247,7 @@ func (e event) dates(name string, zone *time.Location) (all []orrery.Date, err e
 
 // parseTime returns the date and time of day as written, in any zone. Only a time in
 // UTC that is not at either end of its day is converted, to the zone of the file.
-func parseTime(name, text string, zone *time.Location) (orrery.Date, time.Duration, error) {
+func parseTime(name, text string, zone *time.Location) (schedule.Date, time.Duration, error) {
 	plain, utc := strings.CutSuffix(strings.NewReplacer("-", "", ":", "").Replace(strings.ToUpper(text)), "Z")
 	if !strings.Contains(plain, "T") {
 		plain += "T000000"
@@ -259,6 +259,6 @@ func parseTime(name, text string, zone *time.Location) (orrery.Date, time.Durati
 	if err != nil {
 		return 0, 0, fmt.Errorf("%s %q: expected a date such as 20271225", name, oneLine(text))
 	}
-	clock, _ := orrery.ParseTimeOfDay(t.Format(time.TimeOnly))
-	return orrery.NewDate(t.Date()), clock, nil
+	clock, _ := schedule.ParseTimeOfDay(t.Format(time.TimeOnly))
+	return schedule.NewDate(t.Date()), clock, nil
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // row is an entry of a list in JSON or CSV.
@@ -147,7 +147,7 @@ func (r *reader) regionsOf(rows []row) (differ bool, err error) {
 }
 
 // days returns the first and last day of a row, or zeros if a calendar cannot have them.
-func (w row) days(o order) (first, last orrery.Date, err error) {
+func (w row) days(o order) (first, last schedule.Date, err error) {
 	from, to := w.text(dateFields), w.text(endFields)
 	var days [2]time.Time
 	for i, text := range []string{from, cmp.Or(to, from)} {
@@ -169,7 +169,7 @@ func (w row) days(o order) (first, last orrery.Date, err error) {
 	case days[0].Year() < 1970 || days[1].Year() > 2199:
 		return 0, 0, nil
 	}
-	return orrery.NewDate(days[0].Date()), orrery.NewDate(days[1].Date()), nil
+	return schedule.NewDate(days[0].Date()), schedule.NewDate(days[1].Date()), nil
 }
 
 // order is the layout of a file's dates that end with the year and have slashes or dashes.

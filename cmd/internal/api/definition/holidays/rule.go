@@ -10,13 +10,13 @@ import (
 
 	"github.com/teambition/rrule-go"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // rule is the RRULE of an all-day event. Its days are at midnight in UTC.
 type rule struct {
 	rrule.ROption
-	first orrery.Date
+	first schedule.Date
 }
 
 // lastYear ends all rules: some programs write the year 9999 for no end.
@@ -29,7 +29,7 @@ const maxRule = 250
 // ignoredParts say nothing about days. UNTIL is read here, as the library does not know the event's zone.
 var ignoredParts = regexp.MustCompile(`^(UNTIL|BYHOUR|BYMINUTE|BYSECOND|X-[\w-]+)=|^$`)
 
-func parseRule(text string, first orrery.Date, zone *time.Location) (rule, error) {
+func parseRule(text string, first schedule.Date, zone *time.Location) (rule, error) {
 	parts := strings.Split(strings.ToUpper(text), ";")
 	option, err := rrule.StrToROption(strings.Join(
 		slices.DeleteFunc(slices.Clone(parts), ignoredParts.MatchString), ";",
@@ -68,7 +68,7 @@ func parseRule(text string, first orrery.Date, zone *time.Location) (rule, error
 
 // parseUntil returns the last day of a rule. Exchange writes its beginning in UTC, and Google its last second. If the
 // file names no zone, that is the nearest midnight.
-func parseUntil(text string, zone *time.Location) (orrery.Date, error) {
+func parseUntil(text string, zone *time.Location) (schedule.Date, error) {
 	date, clock, err := parseTime("UNTIL", text, zone)
 	if zone != time.UTC || !strings.HasSuffix(text, "Z") {
 		return date, err
@@ -96,13 +96,13 @@ const (
 
 // starts lists the days of the rule in a period. The event's own day always counts. searched is how many
 // days that took.
-func (r rule) starts(from, to orrery.Date) (all []orrery.Date, searched int) {
+func (r rule) starts(from, to schedule.Date) (all []schedule.Date, searched int) {
 	if r.first >= from {
 		all = append(all, r.first)
 	}
-	to = min(to, orrery.NewDate(lastYear, time.December, 31))
+	to = min(to, schedule.NewDate(lastYear, time.December, 31))
 	if !r.Until.IsZero() {
-		to = min(to, orrery.NewDate(r.Until.Date()))
+		to = min(to, schedule.NewDate(r.Until.Date()))
 	}
 	if r.first >= to {
 		return all, 0
@@ -113,9 +113,9 @@ func (r rule) starts(from, to orrery.Date) (all []orrery.Date, searched int) {
 	next, date := days.Iterator(), r.first
 	for n := 0; (r.Count <= 0 || n < r.Count) && date < to && len(all) < maxStarts; n++ {
 		t, found := next()
-		date = orrery.NewDate(t.AddDate(-shiftYears, 0, 0).Date())
+		date = schedule.NewDate(t.AddDate(-shiftYears, 0, 0).Date())
 		if !found {
-			date = orrery.NewDate(searchEnd, time.December, 31)
+			date = schedule.NewDate(searchEnd, time.December, 31)
 		}
 		if date > r.first && date >= from && date <= to {
 			all = append(all, date)

@@ -6,7 +6,7 @@
 package sweep
 
 import (
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -61,7 +61,7 @@ func slotOf(c Case, x *orrerypb.ExecutionRecord) *orrerypb.SlotRecord {
 // attemptOf returns the attempt of a pod in its execution, or nil. x may be nil.
 func attemptOf(c Case, x *orrerypb.ExecutionRecord) *orrerypb.AttemptRecord {
 	for _, a := range slotOf(c, x).GetAttempts() {
-		if orrery.Fence(a.Fence) == c.Fence && a.Member == c.Member {
+		if execution.Fence(a.Fence) == c.Fence && a.Member == c.Member {
 			return a
 		}
 	}
@@ -81,14 +81,14 @@ func progressOf(c Case, x *orrerypb.ExecutionRecord) progress {
 }
 
 func progressOfAttempt(a *orrerypb.AttemptRecord, cancelled bool) progress {
-	switch outcome := orrery.Outcome(a.Outcome); {
-	case outcome == orrery.OutcomeNone && cancelled:
+	switch outcome := execution.Outcome(a.Outcome); {
+	case outcome == execution.OutcomeNone && cancelled:
 		return cancelling
-	case outcome == orrery.OutcomeNone:
+	case outcome == execution.OutcomeNone:
 		return open
 	case a.Result != nil:
 		return reported
-	case a.Reason == string(orrery.ReasonShutdown):
+	case a.Reason == string(execution.ReasonShutdown):
 		return deserted
 	case cancelled:
 		return givenUp
@@ -115,7 +115,7 @@ func needsReport(c Case, x *orrerypb.ExecutionRecord, member Presence) bool {
 
 // isAwaitedByRetry reports whether a pod has done the work of a slot that is still open. The next attempt takes its result.
 func isAwaitedByRetry(c Case, x *orrerypb.ExecutionRecord) bool {
-	isOpen := attemptOf(c, x) != nil && orrery.State(slotOf(c, x).State) != orrery.StateClosed
+	isOpen := attemptOf(c, x) != nil && execution.State(slotOf(c, x).State) != execution.StateClosed
 	return isOpen && c.End != nil && c.End.Succeeded
 }
 

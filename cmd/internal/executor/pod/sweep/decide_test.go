@@ -8,17 +8,18 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 type record = orrerypb.ExecutionRecord
 
-// execution returns one whose first attempt has the fence 7 on m1.
-func execution(outcome orrery.Outcome, edits ...func(*record)) *record {
+// attempted returns one whose first attempt has the fence 7 on m1.
+func attempted(outcome execution.Outcome, edits ...func(*record)) *record {
 	attempt := &orrerypb.AttemptRecord{N: 1, Fence: 7, Member: "m1", Outcome: uint32(outcome)}
-	slot := &orrerypb.SlotRecord{State: uint32(orrery.StateClosed), Attempts: []*orrerypb.AttemptRecord{attempt}}
+	slot := &orrerypb.SlotRecord{State: uint32(execution.StateClosed), Attempts: []*orrerypb.AttemptRecord{attempt}}
 	x := &record{Scope: "shop", Slots: []*orrerypb.SlotRecord{slot}}
 	for _, edit := range edits {
 		edit(x)
@@ -27,52 +28,52 @@ func execution(outcome orrery.Outcome, edits ...func(*record)) *record {
 }
 
 func TestDecide(t *testing.T) {
-	const runs, isLost = orrery.OutcomeNone, orrery.OutcomeLost
-	cancel := func(x *record) { x.Cancelling = string(orrery.ReasonUser) }
+	const runs, isLost = execution.OutcomeNone, execution.OutcomeLost
+	cancel := func(x *record) { x.Cancelling = string(execution.ReasonUser) }
 	cancelItem := func(x *record) { x.Slots[0].Cancelling = true }
 	report := func(x *record) { x.Slots[0].Attempts[0].Result = &orrerypb.Result{} }
-	desert := func(x *record) { x.Slots[0].Attempts[0].Reason = string(orrery.ReasonShutdown) }
+	desert := func(x *record) { x.Slots[0].Attempts[0].Reason = string(execution.ReasonShutdown) }
 	refence := func(x *record) { x.Slots[0].Attempts[0].Fence = 8 }
 	move := func(x *record) { x.Slots[0].Attempts[0].Member = "m2" }
 	trim := func(x *record) { x.Slots[0].Attempts[0].N = 2 }
-	retry := func(x *record) { x.Slots[0].State = uint32(orrery.StateRunning) }
+	retry := func(x *record) { x.Slots[0].State = uint32(execution.StateRunning) }
 	for name, c := range map[string]struct {
 		pod                  Case
 		x                    *record
 		silent, removed, own Action
 	}{
-		"open":                             {Case{Leased: true}, execution(runs), Keep, Keep, Keep},
-		"open and gated":                   {Case{Gated: true}, execution(runs), Keep, Keep, Keep},
-		"open and ended":                   {Case{Stopped: true}, execution(runs), Keep, Keep, Keep},
-		"cancelled":                        {Case{}, execution(runs, cancel), Stop, Stop, Stop},
-		"its item is cancelled":            {Case{}, execution(runs, cancelItem), Stop, Stop, Stop},
-		"cancelled and stopped":            {Case{Stopped: true}, execution(runs, cancel), Keep, Keep, Keep},
-		"lost, and may finish":             {Case{}, execution(isLost), Keep, Remove, Remove},
-		"lost, must not overlap":           {Case{Leased: true}, execution(isLost), Stop, Remove, Remove},
-		"lost, with an exit code":          {Case{Leased: true, Stopped: true}, execution(isLost), Keep, Remove, Remove},
-		"lost and cancelled":               {Case{}, execution(isLost, cancel), Stop, Remove, Remove},
-		"lost as its member left":          {Case{}, execution(isLost, desert), Remove, Remove, Remove},
-		"a late create":                    {Case{Gated: true}, execution(isLost, report), Remove, Remove, Remove},
-		"a failed clean-up":                {Case{}, execution(orrery.OutcomeFailed, report), Remove, Remove, Remove},
+		"open":                             {Case{Leased: true}, attempted(runs), Keep, Keep, Keep},
+		"open and gated":                   {Case{Gated: true}, attempted(runs), Keep, Keep, Keep},
+		"open and ended":                   {Case{Stopped: true}, attempted(runs), Keep, Keep, Keep},
+		"cancelled":                        {Case{}, attempted(runs, cancel), Stop, Stop, Stop},
+		"its item is cancelled":            {Case{}, attempted(runs, cancelItem), Stop, Stop, Stop},
+		"cancelled and stopped":            {Case{Stopped: true}, attempted(runs, cancel), Keep, Keep, Keep},
+		"lost, and may finish":             {Case{}, attempted(isLost), Keep, Remove, Remove},
+		"lost, must not overlap":           {Case{Leased: true}, attempted(isLost), Stop, Remove, Remove},
+		"lost, with an exit code":          {Case{Leased: true, Stopped: true}, attempted(isLost), Keep, Remove, Remove},
+		"lost and cancelled":               {Case{}, attempted(isLost, cancel), Stop, Remove, Remove},
+		"lost as its member left":          {Case{}, attempted(isLost, desert), Remove, Remove, Remove},
+		"a late create":                    {Case{Gated: true}, attempted(isLost, report), Remove, Remove, Remove},
+		"a failed clean-up":                {Case{}, attempted(execution.OutcomeFailed, report), Remove, Remove, Remove},
 		"not in the history":               {Case{}, nil, Remove, Remove, Remove},
 		"unknown, from elsewhere":          {Case{Elsewhere: true}, nil, Keep, Remove, Keep},
-		"many retries ago":                 {Case{}, execution(runs, refence, trim), Remove, Remove, Remove},
-		"withdrawn":                        {Case{Gated: true}, execution(runs, refence), Remove, Remove, Remove},
-		"another state's fence":            {Case{}, execution(isLost, refence, report), Keep, Keep, Keep},
-		"another state's member":           {Case{}, execution(isLost, move, report), Keep, Keep, Keep},
-		"another state's slot":             {Case{Slot: 1}, execution(isLost, report), Keep, Keep, Keep},
-		"reported by another member":       {Case{End: &End{}}, execution(orrery.OutcomeFailed, report), Keep, Remove, Remove},
-		"reported, and being drained":      {Case{End: &End{Deleted: true}}, execution(isLost, report), Remove, Remove, Remove},
-		"a success before a retry":         {Case{End: &End{Succeeded: true}}, execution(isLost, report, retry), Keep, Keep, Keep},
+		"many retries ago":                 {Case{}, attempted(runs, refence, trim), Remove, Remove, Remove},
+		"withdrawn":                        {Case{Gated: true}, attempted(runs, refence), Remove, Remove, Remove},
+		"another state's fence":            {Case{}, attempted(isLost, refence, report), Keep, Keep, Keep},
+		"another state's member":           {Case{}, attempted(isLost, move, report), Keep, Keep, Keep},
+		"another state's slot":             {Case{Slot: 1}, attempted(isLost, report), Keep, Keep, Keep},
+		"reported by another member":       {Case{End: &End{}}, attempted(execution.OutcomeFailed, report), Keep, Remove, Remove},
+		"reported, and being drained":      {Case{End: &End{Deleted: true}}, attempted(isLost, report), Remove, Remove, Remove},
+		"a success before a retry":         {Case{End: &End{Succeeded: true}}, attempted(isLost, report, retry), Keep, Keep, Keep},
 		"forgotten by a recovery":          {Case{Former: true}, nil, Keep, Keep, Keep},
-		"the same a day later":             {Case{Former: true, Stale: true}, execution(runs, refence), Remove, Remove, Remove},
-		"lost in a recovery":               {Case{Former: true, Leased: true}, execution(isLost), Stop, Remove, Remove},
-		"open and pending":                 {Case{Pending: true, Runs: true}, execution(runs), Keep, Stop, Keep},
-		"lost, and still running":          {Case{Runs: true}, execution(isLost), Keep, Stop, Stop},
-		"lost, and being stopped":          {Case{Runs: true, Stopped: true}, execution(isLost), Keep, Keep, Keep},
-		"a success that nobody can report": {Case{End: &End{Succeeded: true}}, execution(isLost, desert), Keep, Keep, Keep},
-		"that success a day later":         {Case{Stale: true, End: &End{Succeeded: true}}, execution(isLost), Remove, Remove, Remove},
-		"a negative slot":                  {Case{Slot: -1}, execution(isLost, report), Keep, Keep, Keep},
+		"the same a day later":             {Case{Former: true, Stale: true}, attempted(runs, refence), Remove, Remove, Remove},
+		"lost in a recovery":               {Case{Former: true, Leased: true}, attempted(isLost), Stop, Remove, Remove},
+		"open and pending":                 {Case{Pending: true, Runs: true}, attempted(runs), Keep, Stop, Keep},
+		"lost, and still running":          {Case{Runs: true}, attempted(isLost), Keep, Stop, Stop},
+		"lost, and being stopped":          {Case{Runs: true, Stopped: true}, attempted(isLost), Keep, Keep, Keep},
+		"a success that nobody can report": {Case{End: &End{Succeeded: true}}, attempted(isLost, desert), Keep, Keep, Keep},
+		"that success a day later":         {Case{Stale: true, End: &End{Succeeded: true}}, attempted(isLost), Remove, Remove, Remove},
+		"a negative slot":                  {Case{Slot: -1}, attempted(isLost, report), Keep, Keep, Keep},
 	} {
 		c.pod.Member = "m1"
 		c.pod.N = 1
@@ -87,7 +88,7 @@ func TestDecide(t *testing.T) {
 
 func TestAnswer(t *testing.T) {
 	two := slices.Repeat([]Case{{Member: "m1", N: 1, Fence: 7}}, 2)
-	other := Asker{Member: "m2", Scope: orrery.AllScopes}
+	other := Asker{Member: "m2", Scope: access.AllScopes}
 	for name, c := range map[string]struct {
 		from    Asker
 		q       Question
@@ -108,9 +109,9 @@ func TestAnswer(t *testing.T) {
 		j := Judge{
 			Cluster:  "c",
 			Presence: func(string) Presence { return c.m1 },
-			Execution: func(context.Context, orrery.ExecutionID) (*record, error) {
+			Execution: func(context.Context, execution.ID) (*record, error) {
 				reads++
-				return execution(orrery.OutcomeLost), c.failure
+				return attempted(execution.OutcomeLost), c.failure
 			},
 		}
 		got, err := j.Answer(t.Context(), c.from, c.q)
@@ -122,11 +123,11 @@ func TestAnswer(t *testing.T) {
 }
 
 func TestWhoReportsAnEndedPod(t *testing.T) {
-	const runs, isLost = orrery.OutcomeNone, orrery.OutcomeLost
+	const runs, isLost = execution.OutcomeNone, execution.OutcomeLost
 	result, _ := proto.Marshal(&orrerypb.AttemptDone{Member: "forged", Result: &orrerypb.Result{ExitCode: 7}})
 	for name, c := range map[string]struct {
 		end      End
-		outcome  orrery.Outcome
+		outcome  execution.Outcome
 		m1       Presence
 		isRemote bool
 		want     bool
@@ -144,12 +145,12 @@ func TestWhoReportsAnEndedPod(t *testing.T) {
 		j := Judge{
 			Cluster:   "c",
 			Presence:  func(string) Presence { return c.m1 },
-			Execution: func(context.Context, orrery.ExecutionID) (*record, error) { return execution(c.outcome), nil },
+			Execution: func(context.Context, execution.ID) (*record, error) { return attempted(c.outcome), nil },
 			Finish:    func(done *orrerypb.AttemptDone) { finished = done },
 		}
 		c.end.Result = result
 		q := Question{"c", []Case{{Member: "m1", N: 1, Fence: 7, End: &c.end}}}
-		got, err := j.Answer(t.Context(), Asker{"m2", orrery.AllScopes, c.isRemote}, q)
+		got, err := j.Answer(t.Context(), Asker{"m2", access.AllScopes, c.isRemote}, q)
 		if err != nil || (got[0].Action == Report) != c.want || (finished != nil) != c.want {
 			t.Errorf("%s: %v, %v; finished: %v", name, got, err, finished)
 		}

@@ -6,7 +6,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -26,11 +28,11 @@ type Question struct {
 
 // Case describes a pod. A member asks about its own only if none of its supervisors holds it.
 type Case struct {
-	Member    string             `json:"member"`
-	Execution orrery.ExecutionID `json:"execution"`
-	Slot      int                `json:"slot"`
-	N         int                `json:"n"`
-	Fence     orrery.Fence       `json:"fence"`
+	Member    string          `json:"member"`
+	Execution execution.ID    `json:"execution"`
+	Slot      int             `json:"slot"`
+	N         int             `json:"n"`
+	Fence     execution.Fence `json:"fence"`
 
 	Leased    bool `json:"leased,omitzero"`    // a lease would end it, if it were a process
 	Gated     bool `json:"gated,omitzero"`     // it has never started
@@ -59,7 +61,7 @@ type End struct {
 // Asker is the member that a question comes from.
 type Asker struct {
 	Member string
-	Scope  string // of a remote worker, which learns nothing of other scopes; otherwise [orrery.AllScopes]
+	Scope  string // of a remote worker, which learns nothing of other scopes; otherwise [access.AllScopes]
 	Remote bool   // it is a remote worker, which is not believed about the end of an attempt that it does not hold
 }
 
@@ -71,7 +73,7 @@ type Judge struct {
 	Presence func(member string) Presence
 
 	// Execution reads an execution with all its slots, linearizably. It returns nil if the state does not have it.
-	Execution func(context.Context, orrery.ExecutionID) (*orrerypb.ExecutionRecord, error)
+	Execution func(context.Context, execution.ID) (*orrerypb.ExecutionRecord, error)
 
 	// Finish passes a result to the Dispatcher. It may be lost, and a repetition is harmless.
 	Finish func(*orrerypb.AttemptDone)
@@ -81,13 +83,13 @@ type Judge struct {
 // verdicts. After any error there are none.
 func (j Judge) Answer(ctx context.Context, from Asker, q Question) ([]Verdict, error) {
 	if q.Cluster == "" || q.Cluster != j.Cluster {
-		return nil, orrery.Invalidf("pods of the cluster %.64q: expected %q", q.Cluster, j.Cluster)
+		return nil, check.Invalidf("pods of the cluster %.64q: expected %q", q.Cluster, j.Cluster)
 	}
 	if len(q.Cases) > maxCases {
-		return nil, orrery.Invalidf("a question about %d pods: expected at most %d", len(q.Cases), maxCases)
+		return nil, check.Invalidf("a question about %d pods: expected at most %d", len(q.Cases), maxCases)
 	}
 	verdicts := make([]Verdict, len(q.Cases))
-	executions := map[orrery.ExecutionID]*orrerypb.ExecutionRecord{}
+	executions := map[execution.ID]*orrerypb.ExecutionRecord{}
 	for i, c := range q.Cases {
 		member := asking
 		if c.Member != from.Member {
@@ -104,7 +106,7 @@ func (j Judge) Answer(ctx context.Context, from Asker, q Question) ([]Verdict, e
 			executions[c.Execution] = x
 		}
 		x := executions[c.Execution]
-		if x != nil && from.Scope != orrery.AllScopes && from.Scope != x.Scope {
+		if x != nil && from.Scope != access.AllScopes && from.Scope != x.Scope {
 			continue
 		}
 		if from.Remote || !needsReport(c, x, member) {
@@ -126,11 +128,11 @@ func (j Judge) finish(c Case, x *orrerypb.ExecutionRecord) error {
 	}
 	done := new(orrerypb.AttemptDone)
 	if err := proto.Unmarshal(c.End.Result, done); err != nil {
-		return orrery.Invalidf("the result of a pod: %v", err)
+		return check.Invalidf("the result of a pod: %v", err)
 	}
 	a := attemptOf(c, x)
-	if progressOf(c, x) == cancelling && done.Result.GetReason() == string(orrery.ReasonRestarted) {
-		done.Result.Reason = cmp.Or(x.Cancelling, string(orrery.ReasonUser)) // a sweep has deleted the pod for that
+	if progressOf(c, x) == cancelling && done.Result.GetReason() == string(execution.ReasonRestarted) {
+		done.Result.Reason = cmp.Or(x.Cancelling, string(execution.ReasonUser)) // a sweep has deleted the pod for that
 	}
 	done.Member = a.Member
 	done.Admission = a.Admission

@@ -10,10 +10,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/pod"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/kube"
 	"github.com/orrery-scheduler/orrery/internal/clusterid"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // The pause between sweeps grows with the list, so that a member reads about 20 pods a second.
@@ -31,7 +31,7 @@ type Sweeper struct {
 	Pods    pod.Namespace
 	Member  string
 	Cluster func() string                                      // its current id; "": not known yet
-	Holds   func(orrery.Fence) bool                            // whether a supervisor of the member has an attempt
+	Holds   func(execution.Fence) bool                         // whether a supervisor of the member has an attempt
 	Ask     func(context.Context, Question) ([]Verdict, error) // asks the leader, within a time limit
 	Log     *slog.Logger
 

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/question"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -52,11 +52,11 @@ func (c *client) ask(r *orrerypb.Request, patience time.Duration) *orrerypb.Resp
 		h.Tries = h.Tries + 1
 		h.Member = m.Name
 		response, err := c.try(m, q)
-		code := orrery.Code(response.GetAnswer().GetCode())
-		if err != nil || code == orrery.Unknown {
+		code := check.Code(response.GetAnswer().GetCode())
+		if err != nil || code == check.Unknown {
 			h.Doubtful = true
 		}
-		if (err == nil && code != orrery.Unknown && code != orrery.Unavailable) ||
+		if (err == nil && code != check.Unknown && code != check.Unavailable) ||
 			(h.Tries >= script.MaxTries && w.now() >= until) ||
 			(w.isOver() && patience == 0) {
 			h.Response = response

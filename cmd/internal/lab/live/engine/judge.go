@@ -18,10 +18,11 @@ import (
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/proclog"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim"
@@ -156,7 +157,7 @@ type logFacts struct {
 }
 
 type ofExecution struct {
-	uid       orrery.UID
+	uid       job.UID
 	exclusive bool
 }
 
@@ -172,8 +173,8 @@ func readLogFacts(h *promise.History) logFacts {
 		for i, command := range c.Entry.GetCommands() {
 			if put := command.GetPutJob(); put != nil && c.Answers[i].GetChanged() {
 				v := version{c.Answers[i].GetUid(), c.Answers[i].GetVersion()}
-				job := wire.ToJob(put.GetJob())
-				exclusive[v] = job.WithDefaults(h.Config).Delivery == orrery.DeliveryExclusive
+				j := wire.ToJob(put.GetJob())
+				exclusive[v] = j.WithDefaults(h.Config).Delivery == job.DeliveryExclusive
 			}
 			for _, item := range command.GetFinish().GetItems() {
 				if fence := item.GetAttempt().GetFence(); l.results[fence] == nil {
@@ -190,7 +191,7 @@ func readLogFacts(h *promise.History) logFacts {
 				last[e.GetUid()] = is
 			}
 			if _, there := l.executions[e.GetExecution()]; !there {
-				l.executions[e.GetExecution()] = ofExecution{orrery.UID(e.GetUid()), last[e.GetUid()]}
+				l.executions[e.GetExecution()] = ofExecution{job.UID(e.GetUid()), last[e.GetUid()]}
 			}
 		}
 	}
@@ -217,7 +218,8 @@ func (l logFacts) reconcile(w *world, p *promise.Process) {
 		p.Result.Started = r.Started
 	}
 	if own.Reason == killed {
-		if (!r.Succeeded && r.Reason != orrery.ReasonExit) || (r.Reason == orrery.ReasonExit && r.ExitCode > 128) {
+		if (!r.Succeeded && r.Reason != execution.ReasonExit) ||
+			(r.Reason == execution.ReasonExit && r.ExitCode > 128) {
 			p.Result.Reason = r.Reason
 			p.Result.ExitCode = r.ExitCode
 		}
@@ -228,8 +230,8 @@ func (l logFacts) reconcile(w *world, p *promise.Process) {
 	if p.Ended >= 0 && (ended-p.Ended).Abs() < slack {
 		p.Result.Finished = r.Finished
 	}
-	if own.Reason == orrery.ReasonExit &&
-		r.Reason != orrery.ReasonExit &&
+	if own.Reason == execution.ReasonExit &&
+		r.Reason != execution.ReasonExit &&
 		(own.ExitCode == r.ExitCode || own.ExitCode == 0) {
 		// It exited by itself, but after the signal to stop, which does not count as a success.
 		p.Result.Succeeded = r.Succeeded
@@ -255,10 +257,10 @@ func (l logFacts) output(p *promise.Process) (tail []byte, truncated bool) {
 		Slot:      p.Attempt.Slot,
 		Attempt:   p.Attempt.N,
 	}, length)
-	if len(all) <= orrery.MaxChainOutput {
+	if len(all) <= execution.MaxChainOutput {
 		return all, false
 	}
-	return all[len(all)-orrery.MaxChainOutput:], true
+	return all[len(all)-execution.MaxChainOutput:], true
 }
 
 // result checks the history.

@@ -15,10 +15,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/proclog"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 	"github.com/orrery-scheduler/orrery/sim/script"
@@ -75,10 +76,10 @@ func (w *world) handleProcessLine(l proclog.Line) {
 			}
 			p := &h.Processes[i]
 			p.Ended = w.at(l.At)
-			p.Result = orrery.Result{
+			p.Result = execution.Result{
 				Succeeded: l.Code == 0,
 				ExitCode:  l.Code,
-				Reason:    orrery.ReasonExit,
+				Reason:    execution.ReasonExit,
 				Results:   l.Pairs(proclog.Result),
 			}
 		})
@@ -87,14 +88,14 @@ func (w *world) handleProcessLine(l proclog.Line) {
 	}
 	p := promise.Process{
 		Member:  l.Member,
-		Attempt: orrery.AttemptID{Execution: orrery.ExecutionID(l.Execution), Slot: l.Slot, N: l.Attempt},
-		Fence:   orrery.Fence(l.Fence),
+		Attempt: execution.AttemptID{Execution: execution.ID(l.Execution), Slot: l.Slot, N: l.Attempt},
+		Fence:   execution.Fence(l.Fence),
 		Job:     l.Job,
 		Params:  l.Pairs(proclog.Param),
 		Started: w.at(l.At),
 		Ended:   -1,
 	}
-	p.Date, _ = orrery.ParseDate(l.Values.Get(proclog.Date))       // 0 unless the process got a valid one
+	p.Date, _ = schedule.ParseDate(l.Values.Get(proclog.Date))     // 0 unless the process got a valid one
 	_ = p.Cause.UnmarshalText([]byte(l.Values.Get(proclog.Cause))) // likewise
 	if !l.Due.IsZero() {
 		p.Due = w.at(l.Due)
@@ -120,13 +121,13 @@ func (w *world) awaitExit(key processKey, over <-chan struct{}) {
 	w.edit(func(h *promise.History) {
 		if p := &h.Processes[w.open[key]]; p.Ended < 0 {
 			p.Ended = at
-			p.Result = orrery.Result{Reason: killed}
+			p.Result = execution.Result{Reason: killed}
 		}
 	})
 }
 
 // killed is the preliminary reason for processes that did not record their end. The log has the real one.
-const killed orrery.Reason = "killed"
+const killed execution.Reason = "killed"
 
 // lostPower marks the processes whose end can never be reported: those that were running, and those
 // that ended too shortly before to be recorded.

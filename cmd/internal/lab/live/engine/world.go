@@ -16,8 +16,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -292,12 +292,12 @@ func (w *world) randomMember(chance *rand.Rand) *live.Member {
 }
 
 // definition returns the definition of a job for the cluster.
-func (w *world) definition(name string, j scenario.Job) orrery.Job {
+func (w *world) definition(name string, j scenario.Job) job.Job {
 	def := script.Definition(name, j, w.scenario.Starts)
 	def.ExecutorConfig = map[string]string{"command": w.command(j)}
 	// There are no receivers.
-	def.Notify.Before = orrery.Webhook{}
-	def.Notify.After = orrery.Webhook{}
+	def.Notify.Before = job.Webhook{}
+	def.Notify.After = job.Webhook{}
 	return def
 }
 

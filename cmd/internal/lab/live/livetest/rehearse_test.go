@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/proclog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // TestClusterMatchesRehearsal_long rehearses a busy minute and then runs it on real agents. The same due times run,
@@ -39,7 +39,7 @@ func TestClusterMatchesRehearsal_long(t *testing.T) {
 		j.Executor, j.ExecutorConfig = "shell", c.command("takes="+takes.String())
 		j.StartsAt, j.ExpiresAt = api.Time{Time: from}, api.Time{Time: from.Add(time.Minute)}
 		c.put(j)
-		words, err := j.ToDomain(orrery.ClusterConfig{})
+		words, err := j.ToDomain(job.ClusterConfig{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -16,8 +16,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/question"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/netsim/socket"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -175,11 +175,11 @@ const maxJobs = 1000
 func (c *Client) Ask(to socket.Address, r *orrerypb.Request, done func(*orrerypb.Response)) (stop func()) {
 	q, err := question.Of(r, c.jobs[cmp.Or(r.GetCancel().GetExecution(), r.GetCancelBackfill().GetId())])
 	if err != nil {
-		return c.after(0, func() { done(failure(orrery.Invalid, err)) })
+		return c.after(0, func() { done(failure(check.Invalid, err)) })
 	}
 	return c.Do(to, q, func(status int, header http.Header, body []byte, err error) {
 		if errors.Is(err, socket.ErrRefused) {
-			done(failure(orrery.Unavailable, err))
+			done(failure(check.Unavailable, err))
 			return
 		}
 		var response *orrerypb.Response
@@ -187,7 +187,7 @@ func (c *Client) Ask(to socket.Address, r *orrerypb.Request, done func(*orrerypb
 			response, err = q.Answer(status, header, body)
 		}
 		if err != nil {
-			done(failure(orrery.Unknown, err))
+			done(failure(check.Unknown, err))
 			return
 		}
 		c.remember(r, response)
@@ -195,7 +195,7 @@ func (c *Client) Ask(to socket.Address, r *orrerypb.Request, done func(*orrerypb
 	})
 }
 
-func failure(code orrery.Code, err error) *orrerypb.Response {
+func failure(code check.Code, err error) *orrerypb.Response {
 	return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(code), Text: err.Error()}}
 }
 

@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/question"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/netsim/socket"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -280,7 +280,7 @@ func TestAsk(t *testing.T) {
 	answers["POST /v1/jobs/a/executions/7/cancel"] = "HTTP/1.1 200 OK\r\nX-Orrery-Index: 12\r\nContent-Length: 2\r\n\r\n{}"
 	answers["POST /v1/schedule/pause"] = "HTTP/1.1 nonsense\r\n\r\n"
 
-	if got := send(cancel); got.GetAnswer().GetCode() != string(orrery.Invalid) || len(asked) != 0 {
+	if got := send(cancel); got.GetAnswer().GetCode() != string(check.Invalid) || len(asked) != 0 {
 		t.Errorf("cancel of an unknown execution: got %v", got)
 	}
 	if got := send(list); len(got.GetExecutions()) != 1 || got.GetExecutions()[0].GetId() != 7 {
@@ -290,11 +290,11 @@ func TestAsk(t *testing.T) {
 		t.Errorf("got %v, asked %q", got, asked)
 	}
 	pause := &orrerypb.Request{Body: &orrerypb.Request_Pause{Pause: &orrerypb.PauseRequest{Paused: true}}}
-	if got := send(pause); got.GetAnswer().GetCode() != string(orrery.Unknown) {
+	if got := send(pause); got.GetAnswer().GetCode() != string(check.Unknown) {
 		t.Errorf("invalid response: got %v", got)
 	}
 	w.stacks["server"].Reset()
-	if got := send(pause); got.GetAnswer().GetCode() != string(orrery.Unavailable) {
+	if got := send(pause); got.GetAnswer().GetCode() != string(check.Unavailable) {
 		t.Errorf("connection refused: got %v", got)
 	}
 }

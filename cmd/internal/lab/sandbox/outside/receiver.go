@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/netsim/socket"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -43,7 +43,7 @@ var kinds = []string{
 // Notification is a received notification.
 type Notification struct {
 	ID        uint64 // of the row in the outbox
-	Execution orrery.ExecutionID
+	Execution execution.ID
 	Kind      string // before, after, missed, slow, late or stuck
 	Own       bool   // to the job's own webhook instead of the members'
 	Corrects  bool   // an end that takes back a loss
@@ -285,15 +285,15 @@ func notification(r *http.Request, body []byte) (n Notification, err error) {
 		parts = parts[:last]
 		n.Corrects = true
 	}
-	execution, kind := parts[len(parts)-2], parts[len(parts)-1]
-	id, err := strconv.ParseUint(execution, 10, 64)
+	executionID, kind := parts[len(parts)-2], parts[len(parts)-1]
+	id, err := strconv.ParseUint(executionID, 10, 64)
 	if err != nil || !slices.Contains(kinds, kind) {
 		return n, fmt.Errorf("Idempotency-Key %q: expected a cluster, an execution and one of %s, such as C1-42-after",
 			key, strings.Join(kinds, ", "))
 	}
 	n.Kind = kind
 	if kind != store.NotificationLate { // which is about no execution
-		n.Execution = orrery.ExecutionID(id)
+		n.Execution = execution.ID(id)
 	}
 	n.ID, err = strconv.ParseUint(r.Header.Get(notify.HeaderNotification), 10, 64)
 	if err != nil {

@@ -13,10 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/question"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/message"
 	"github.com/orrery-scheduler/orrery/netsim/socket"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -244,11 +245,11 @@ func TestReceivesFromRealSender(t *testing.T) {
 			sender := notify.New(notify.Config{
 				Self: "m1", Network: network, Log: slog.New(slog.DiscardHandler),
 				Hooks: notify.Hooks{
-					Before: orrery.Webhook{URL: "http://receivers.test" + MembersBefore},
-					After:  orrery.Webhook{URL: "http://receivers.test" + MembersAfter},
+					Before: job.Webhook{URL: "http://receivers.test" + MembersBefore},
+					After:  job.Webhook{URL: "http://receivers.test" + MembersAfter},
 				},
 				Ask: func(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
-					return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.NotFound)}}, nil
+					return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(check.NotFound)}}, nil
 				},
 				Deliver: func(msg any) { delivered <- msg },
 			})

@@ -13,9 +13,9 @@ import (
 	"google.golang.org/protobuf/encoding/protodelim"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/message"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/sim/process"
@@ -108,13 +108,13 @@ func (p *Port) handle(order *supervisorpb.Order) error {
 	case *supervisorpb.Order_Start:
 		return p.start(o.Start)
 	case *supervisorpb.Order_End:
-		p.processes.End(orrery.Fence(o.End.GetFence()), orrery.Reason(o.End.GetReason()))
+		p.processes.End(execution.Fence(o.End.GetFence()), execution.Reason(o.End.GetReason()))
 	case *supervisorpb.Order_Lease:
 		p.processes.SetLease(time.Duration(o.Lease.GetUntilBootNs()))
 	case *supervisorpb.Order_Leased:
-		p.processes.SetLeased(orrery.Fence(o.Leased.GetFence()), o.Leased.GetLeased())
+		p.processes.SetLeased(execution.Fence(o.Leased.GetFence()), o.Leased.GetLeased())
 	case *supervisorpb.Order_Forget:
-		p.processes.Forget(orrery.Fence(o.Forget.GetFence()))
+		p.processes.Forget(execution.Fence(o.Forget.GetFence()))
 	case *supervisorpb.Order_Ping:
 		if p.processes.Faults().StartsHang {
 			break

@@ -9,11 +9,11 @@ import (
 
 	"google.golang.org/protobuf/encoding/protodelim"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/sandbox/supervisor"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/process"
@@ -53,10 +53,10 @@ func hello(protocol uint32) *supervisorpb.Order {
 	}
 }
 
-func start(fence orrery.Fence, output int) *supervisorpb.Order {
+func start(fence execution.Fence, output int) *supervisorpb.Order {
 	return &supervisorpb.Order{Body: &supervisorpb.Order_Start{Start: &supervisorpb.Start{
 		Run: &orrerypb.RunAttempt{
-			Attempt: wire.FromAttempt(orrery.AttemptID{Execution: 1}, fence),
+			Attempt: wire.FromAttempt(execution.AttemptID{Execution: 1}, fence),
 			Job:     strings.Repeat("x", output),
 		},
 	}}}
@@ -124,7 +124,7 @@ func TestLongAnswersComeInPieces(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.Deliver(actors.ProcessStarted{Fence: 7})
-	p.Deliver(actors.ProcessEnded{Fence: 7, Result: orrery.Result{ExitCode: 3}})
+	p.Deliver(actors.ProcessEnded{Fence: 7, Result: execution.Result{ExitCode: 3}})
 	p.Deliver(actors.ProcessEnded{Fence: 8}) // an unknown fence
 	var said []string
 	for r := bytes.NewReader(got.Bytes()); r.Len() > 0; {

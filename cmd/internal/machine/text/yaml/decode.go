@@ -12,8 +12,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // Decode stores a value in the variable that into points to, using the field names of encoding/json. Unknown
@@ -197,7 +198,7 @@ func (d *decoder) decodeFields(v *Value, into reflect.Value, path string) error 
 			continue
 		}
 		if i < 0 {
-			field := UnknownField{name.Position, name.Text, joinPath(path, name.Text), orrery.Nearest(name.Text, names)}
+			field := UnknownField{name.Position, name.Text, joinPath(path, name.Text), check.Nearest(name.Text, names)}
 			if !d.all {
 				return field.Err()
 			}
@@ -326,7 +327,7 @@ func expectedJSON(kind reflect.Kind) string {
 
 // Bool parses a boolean in any common spelling.
 func Bool(word string) (on, ok bool) {
-	on, err := orrery.ParseSwitch(word)
+	on, err := option.ParseSwitch(word)
 	return on, err == nil
 }
 

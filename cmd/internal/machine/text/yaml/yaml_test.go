@@ -8,10 +8,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/orrery-scheduler/orrery"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
 )
 
@@ -201,7 +201,7 @@ func TestErrorsHavePositionAndAdvice(t *testing.T) {
 		},
 	} {
 		_, err := parse(t, "a.yml", c.data)
-		if err == nil || err.Error() != c.err || orrery.CodeOf(err) != orrery.Invalid {
+		if err == nil || err.Error() != c.err || check.CodeOf(err) != check.Invalid {
 			t.Errorf("%s: %v\nwant %s", name, err, c.err)
 		}
 	}
@@ -357,7 +357,7 @@ func TestDecodeErrors(t *testing.T) {
 		"for: {a: b}":                     "a.yml:1:6: for: a map: expected a single string",
 		"- name: a":                       "a.yml:1:1: a list: expected fields such as name: value",
 	} {
-		if _, err := decode(t, data); err == nil || err.Error() != want || orrery.CodeOf(err) != orrery.Invalid {
+		if _, err := decode(t, data); err == nil || err.Error() != want || check.CodeOf(err) != check.Invalid {
 			t.Errorf("%s: %v\nwant %s", data, err, want)
 		}
 	}

@@ -8,11 +8,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/plan"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -102,24 +104,24 @@ func (r Request) check(c *gateway.Client, stored []*orrerypb.JobView) error {
 		name := v.GetState().GetName()
 		if !c.Sees(gateway.ScopeOf(v)) &&
 			slices.ContainsFunc(r.Jobs, func(e plan.Edit) bool { return e.Job.Name == name }) {
-			return orrery.Errorf(orrery.Conflict, "job %q: the name is taken, by one of another scope; choose another",
+			return check.Errorf(check.Conflict, "job %q: the name is taken, by one of another scope; choose another",
 				name)
 		}
 	}
 	switch differs := len(r.Jobs)+len(r.Named)+len(r.Without) > 0 || cmp.Or(r.Faults...) != ""; {
 	case r.Suggest && (differs || r.Score):
-		return orrery.Invalidf("suggest: cannot be combined with other changes")
+		return check.Invalidf("suggest: cannot be combined with other changes")
 	case !r.Suggest && cmp.Or(r.Moves...) != "":
-		return orrery.Invalidf("move: requires suggest")
+		return check.Invalidf("move: requires suggest")
 	case r.Score && differs:
-		return orrery.Invalidf("score: cannot be combined with changes, because the day has passed")
+		return check.Invalidf("score: cannot be combined with changes, because the day has passed")
 	}
 	return nil
 }
 
 // checkNamed rejects definitions that would replace those of other scopes, or take one from them.
 func (r Request) checkNamed(c *gateway.Client) error {
-	if len(r.Named) == 0 || c.Sees(orrery.AllScopes) {
+	if len(r.Named) == 0 || c.Sees(access.AllScopes) {
 		return nil
 	}
 	all, err := c.AsMember().Catalog()
@@ -127,11 +129,11 @@ func (r Request) checkNamed(c *gateway.Client) error {
 		switch stored := all.Record(n.Kind(), n.Name()).GetNamed(); {
 		case stored == nil:
 		case !store.Shows(c.Caller().Rights, stored):
-			return orrery.Errorf(orrery.Conflict, "%s %q: the name is taken, by one of another scope; choose another",
+			return check.Errorf(check.Conflict, "%s %q: the name is taken, by one of another scope; choose another",
 				n.Kind(), n.Name())
 		case wire.ScopeOf(stored) == "" && n.Scope != "":
-			return orrery.Errorf(
-				orrery.Forbidden, "%s %q is for all scopes: moving it needs a role in the whole cluster (scope *)",
+			return check.Errorf(
+				check.Forbidden, "%s %q is for all scopes: moving it needs a role in the whole cluster (scope *)",
 				n.Kind(), n.Name(),
 			)
 		}
@@ -145,12 +147,12 @@ func (r Request) disturb(order *Order, today rehearse.Rehearsal) (err error) {
 	for _, member := range r.Without {
 		order.Day, err = order.Day.Without(member)
 		if err != nil {
-			return orrery.Invalidf("without: %v", err)
+			return check.Invalidf("without: %v", err)
 		}
 	}
 	order.Day.Faults, err = order.Day.ReadFaults(r.Faults)
 	if err != nil {
-		return orrery.Invalidf("fault %v", err)
+		return check.Invalidf("fault %v", err)
 	}
 	planned := len(r.Without)+len(r.Named) > 0 ||
 		slices.ContainsFunc(r.Jobs, func(e plan.Edit) bool { return e.Action != api.ActionNone })
@@ -212,9 +214,9 @@ func allowMoves(jobs []rehearse.Job, moves []string) error {
 		if !named {
 			pattern, text = "*", move
 		}
-		later, err := orrery.ParseDuration(text)
+		later, err := schedule.ParseDuration(text)
 		if _, wrong := path.Match(pattern, ""); err != nil || wrong != nil || later < time.Minute {
-			return orrery.Invalidf("move %q: expected names and a duration of at least a minute, such as backup-*=2h",
+			return check.Invalidf("move %q: expected names and a duration of at least a minute, such as backup-*=2h",
 				move)
 		}
 		for i := range jobs {
@@ -231,7 +233,7 @@ func allowMoves(jobs []rehearse.Job, moves []string) error {
 		}
 	}
 	if !slices.ContainsFunc(jobs, func(j rehearse.Job) bool { return j.Later > 0 }) {
-		return orrery.Invalidf(
+		return check.Invalidf(
 			"no job may be moved: expected names that match a job, or %s: 1h in the metadata of jobs",
 			rehearse.MoveKey,
 		)
@@ -241,9 +243,9 @@ func allowMoves(jobs []rehearse.Job, moves []string) error {
 
 // period returns the period to rehearse: by default tomorrow or, with score, yesterday.
 func (r Request) period(name string) (from, to time.Time, err error) {
-	zone, err := orrery.LoadZone(name)
+	zone, err := schedule.LoadZone(name)
 	if err != nil {
-		return from, to, orrery.Invalidf("timezone %v", err)
+		return from, to, check.Invalidf("timezone %v", err)
 	}
 	now := time.Now().In(zone)
 	days := 1
@@ -262,7 +264,7 @@ func (r Request) period(name string) (from, to time.Time, err error) {
 		to = now
 	}
 	if length := to.Sub(from); length < time.Minute || length > maxSpan {
-		return from, to, orrery.Invalidf("to %s: expected a time after from (%s) and at most %d days later",
+		return from, to, check.Invalidf("to %s: expected a time after from (%s) and at most %d days later",
 			to.Format(time.RFC3339), from.Format(time.RFC3339), maxSpan/(24*time.Hour))
 	}
 	return from, to, nil

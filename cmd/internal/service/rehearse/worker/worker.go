@@ -19,9 +19,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // Command is the command of this program that must call [Serve].
@@ -43,12 +44,12 @@ type status struct {
 	Part   float64        `json:"part"`
 	Answer *api.Rehearsal `json:"answer,omitempty"`
 	Error  string         `json:"error,omitempty"`
-	Code   orrery.Code    `json:"code,omitempty"`
+	Code   check.Code     `json:"code,omitempty"`
 }
 
 // rehearse runs the day, and the one to compare with.
 func (o Order) rehearse(progress func(part float64) bool) (api.Rehearsal, error) {
-	zone, err := orrery.LoadZone(o.Zone)
+	zone, err := schedule.LoadZone(o.Zone)
 	if err != nil {
 		return api.Rehearsal{}, err
 	}
@@ -128,10 +129,10 @@ func Run(ctx context.Context, order Order, progress func(part float64)) (*api.Re
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case limited.Err() != nil:
-		return nil, orrery.Invalidf("the rehearsal takes longer than %s: rehearse fewer hours, or use orrery rehearse",
+		return nil, check.Invalidf("the rehearsal takes longer than %s: rehearse fewer hours, or use orrery rehearse",
 			Timeout)
 	case last.Error != "":
-		return nil, orrery.Errorf(last.Code, "%s", last.Error)
+		return nil, check.Errorf(last.Code, "%s", last.Error)
 	case last.Answer == nil:
 		return nil, fmt.Errorf("the rehearsal process exited early: %w: %s",
 			errors.Join(exitErr, err), strings.TrimSpace(stderr.String()))
@@ -188,7 +189,7 @@ func Serve(in io.Reader, out io.Writer) error {
 		if failed == nil && time.Since(reported) > progressInterval {
 			reported = time.Now()
 			if failed = lines.Encode(status{Part: part}); failed == nil && liveHeap() > maxMemory {
-				failed = orrery.Invalidf(
+				failed = check.Invalidf(
 					"the rehearsal needs more than %d MB of memory: rehearse fewer hours, or use orrery rehearse",
 					maxMemory>>20,
 				)
@@ -197,7 +198,7 @@ func Serve(in io.Reader, out io.Writer) error {
 		return failed == nil
 	})
 	if err = cmp.Or(failed, err); err != nil {
-		return lines.Encode(status{Error: err.Error(), Code: orrery.CodeOf(err)})
+		return lines.Encode(status{Error: err.Error(), Code: check.CodeOf(err)})
 	}
 	return lines.Encode(status{Part: 1, Answer: &answer})
 }
@@ -262,7 +263,7 @@ func suggest(day rehearse.Rehearsal, progress func(part float64) bool) (api.Rehe
 func movesOf(day rehearse.Rehearsal, schedules map[string]string) (moves []api.Move) {
 	first := func(job rehearse.Job, text string) time.Time {
 		job.Schedule = text
-		schedule, err := orrery.ParseSchedule(job.ScheduleSpec(day.Config, job.Created))
+		schedule, err := schedule.Parse(job.ScheduleSpec(day.Config, job.Created))
 		if err != nil { // both have just been rehearsed
 			return time.Time{}
 		}

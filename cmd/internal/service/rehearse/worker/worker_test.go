@@ -10,9 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // holds is the variable with the megabytes that the rehearsal process allocates at its start.
@@ -45,25 +46,25 @@ func shop() rehearse.Rehearsal {
 	}
 	const secret = "secret"
 	for _, name := range []string{"dump-a", "dump-b"} {
-		day.Jobs = append(day.Jobs, rehearse.Job{Takes: 20 * time.Minute, Job: orrery.Job{
+		day.Jobs = append(day.Jobs, rehearse.Job{Takes: 20 * time.Minute, Job: job.Job{
 			Name:           name,
 			Schedule:       "0 0 2 * * *",
 			Executor:       "shell",
 			ExecutorConfig: map[string]string{"command": secret},
 			Metadata:       map[string]string{"a": secret},
 			Processors:     map[string]map[string]string{"log": {"a": secret}},
-			Notify:         orrery.Notify{After: orrery.Webhook{URL: secret}},
+			Notify:         job.Notify{After: job.Webhook{URL: secret}},
 		}})
 	}
 	day.Jobs = append(day.Jobs, rehearse.Job{
 		Takes: time.Second,
-		Job: orrery.Job{
+		Job: job.Job{
 			Name:           "ship",
 			Schedule:       "0 */5 * * * *",
 			Executor:       "shell",
 			ExecutorConfig: map[string]string{"command": secret},
 			StartDeadline:  time.Hour,
-			Retry:          orrery.Retry{Max: 2},
+			Retry:          job.Retry{Max: 2},
 		},
 	})
 	return day
@@ -117,7 +118,7 @@ func TestInvalidOrders(t *testing.T) {
 	} {
 		t.Setenv(holds, c.holds)
 		_, err := Run(t.Context(), c.order, func(float64) {})
-		if orrery.CodeOf(err) != orrery.Invalid || !strings.Contains(err.Error(), want) {
+		if check.CodeOf(err) != check.Invalid || !strings.Contains(err.Error(), want) {
 			t.Errorf("error %v, want an invalid one that says %s", err, want)
 		}
 	}

@@ -1,10 +1,11 @@
-package access
+package auth
 
 import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -14,26 +15,26 @@ import (
 // matches, and its roles are theirs as of each request.
 
 // grantProgram adds the role of a token or pipeline to rights, and read in the scopes that list it.
-func (s *Scopes) grantProgram(rights orrery.Rights, scope, name string, role orrery.Role) {
+func (s *Scopes) grantProgram(rights access.Rights, scope, name string, role access.Role) {
 	rights[scope] = max(rights[scope], role)
-	if role < orrery.RoleRead {
+	if role < access.RoleRead {
 		return
 	}
 	for _, other := range slices.Concat(s.readers[scope+"/"+name], s.readers[scope+"/*"]) {
-		rights[other] = max(rights[other], orrery.RoleRead)
+		rights[other] = max(rights[other], access.RoleRead)
 	}
 }
 
 // grantsOfToken returns the roles of a token that is not a login.
 func (s *Scopes) grantsOfToken(token *orrerypb.TokenRecord) []*orrerypb.Grant {
-	rights := orrery.Rights{}
-	s.grantProgram(rights, token.Scope, token.Name, orrery.Role(token.Role))
+	rights := access.Rights{}
+	s.grantProgram(rights, token.Scope, token.Name, access.Role(token.Role))
 	return asGrants(rights)
 }
 
 // grantsOfPipelines returns the roles of the pipelines that still exist. The error is Forbidden if none does.
 func (s *Scopes) grantsOfPipelines(references []string) ([]*orrerypb.Grant, error) {
-	rights := orrery.Rights{}
+	rights := access.Rights{}
 	for _, reference := range references {
 		if role, exists := s.pipelines[reference]; exists {
 			parts := strings.Split(reference, "/")
@@ -41,13 +42,13 @@ func (s *Scopes) grantsOfPipelines(references []string) ([]*orrerypb.Grant, erro
 		}
 	}
 	if len(rights) == 0 {
-		return nil, orrery.Errorf(orrery.Forbidden, "the pipeline of this token was changed or removed")
+		return nil, check.Errorf(check.Forbidden, "the pipeline of this token was changed or removed")
 	}
 	return asGrants(rights), nil
 }
 
-func asGrants(rights orrery.Rights) (all []*orrerypb.Grant) {
-	for _, scope := range rights.Where(orrery.RolePing) {
+func asGrants(rights access.Rights) (all []*orrerypb.Grant) {
+	for _, scope := range rights.Where(access.RolePing) {
 		all = append(all, &orrerypb.Grant{Scope: scope, Role: uint32(rights[scope])})
 	}
 	return all
@@ -55,14 +56,14 @@ func asGrants(rights orrery.Rights) (all []*orrerypb.Grant) {
 
 // checkIssuers lets only the cluster's admins add an issuer to a scope, since members connect to it.
 func checkIssuers(c *apply.Context, next, former *orrerypb.Scope) error {
-	err := c.Rights.Check(orrery.RoleAdmin, orrery.AllScopes)
+	err := c.Rights.Check(access.RoleAdmin, access.AllScopes)
 	if err == nil || !c.Has(feature.Pipelines) {
 		return nil
 	}
 	for _, p := range next.GetPipelines() {
 		sameIssuer := func(other *orrerypb.Pipeline) bool { return other.Issuer == p.Issuer }
 		if !slices.ContainsFunc(former.GetPipelines(), sameIssuer) {
-			return orrery.Errorf(orrery.Forbidden,
+			return check.Errorf(check.Forbidden,
 				"pipelines: members would fetch keys from %s, which is new to this scope: %v", p.Issuer, err)
 		}
 	}

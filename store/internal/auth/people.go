@@ -1,4 +1,4 @@
-package access
+package auth
 
 import (
 	"cmp"
@@ -6,7 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -25,17 +26,17 @@ import (
 const aliasesKept = 8
 
 // personOf separates the address from the groups. A verified address is a person's name, and follows the groups.
-func personOf(name string, groups []string) orrery.Person {
+func personOf(name string, groups []string) access.Person {
 	if last := len(groups) - 1; last >= 0 && groups[last] == name && strings.Contains(name, "@") {
-		return orrery.Person{Address: name, Groups: groups[:last]}
+		return access.Person{Address: name, Groups: groups[:last]}
 	}
-	return orrery.Person{Groups: groups}
+	return access.Person{Groups: groups}
 }
 
 // grantsOfPerson returns a person's highest role in each scope, by scope.
 func (d Directory) grantsOfPerson(name string, groups []string) (all []*orrerypb.Grant) {
-	best := map[string]orrery.Grant{}
-	add := func(grant orrery.Grant) {
+	best := map[string]access.Grant{}
+	add := func(grant access.Grant) {
 		if grant.Role > best[grant.Scope].Role {
 			best[grant.Scope] = grant
 		}
@@ -47,8 +48,8 @@ func (d Directory) grantsOfPerson(name string, groups []string) (all []*orrerypb
 			}
 		}
 	} else {
-		for _, group := range append(slices.Clone(groups), orrery.Everyone) {
-			entry := orrery.FoldGroup(group)
+		for _, group := range append(slices.Clone(groups), access.Everyone) {
+			entry := access.FoldGroup(group)
 			for _, grant := range d.Scopes.grants[entry] {
 				if grant.Group == entry {
 					add(grant)
@@ -80,7 +81,7 @@ func Addresses(c *apply.Context, named *orrerypb.Named, former *orrerypb.NamedRe
 
 func bareAddresses(named *orrerypb.Named) (entries []string) {
 	for _, grant := range named.GetTeam().GetRoles() {
-		if entry := orrery.FoldGroup(grant.Group); orrery.IsBareAddress(entry) {
+		if entry := access.FoldGroup(grant.Group); access.IsBareAddress(entry) {
 			entries = append(entries, entry)
 		}
 	}
@@ -109,7 +110,7 @@ func (w Writer) followLogin(login *orrerypb.TokenRecord) {
 	isOwn := func(record string) bool { return creatorOf(record) == person || w.isOwnLogin(record, login.Name) }
 	isLost := func(group string) bool { return !slices.Contains(login.Groups, group) }
 	for _, token := range findTokens(w.KV, isOwn) {
-		if !slices.Contains(authorNames(token), orrery.FoldGroup(login.Name)) {
+		if !slices.Contains(authorNames(token), access.FoldGroup(login.Name)) {
 			token.Aliases = append(token.Aliases[max(0, len(token.Aliases)+1-aliasesKept):], login.Name)
 		}
 		switch {
@@ -127,7 +128,7 @@ func (w Writer) followLogin(login *orrerypb.TokenRecord) {
 // endLogins ends the logins of the author, whose new login was refused.
 func (w Writer) endLogins() *orrerypb.Answer {
 	if w.Author.GetWay() != "" {
-		return apply.Refuse(orrery.Forbidden, "only members end the logins of a person who was refused")
+		return apply.Refuse(check.Forbidden, "only members end the logins of a person who was refused")
 	}
 	logins := findTokens(w.KV, func(record string) bool { return w.isOwnLogin(record, w.Author.GetWho()) })
 	if len(logins) == 0 {
@@ -143,7 +144,7 @@ func authorNames(token *orrerypb.TokenRecord) []string {
 		names = append(names, token.Name)
 	}
 	for i, name := range names {
-		names[i] = orrery.FoldGroup(name)
+		names[i] = access.FoldGroup(name)
 	}
 	return names
 }
@@ -151,8 +152,8 @@ func authorNames(token *orrerypb.TokenRecord) []string {
 // recordsOf returns the logins and tokens of a person, who is given by iss and sub, or by a current or former name.
 func recordsOf(t *kv.Tx, who string) []*orrerypb.TokenRecord {
 	all := allTokens(t)
-	name := orrery.FoldGroup(who)
-	isName := func(n string) bool { return n == name || orrery.UserNameOf(n) == name }
+	name := access.FoldGroup(who)
+	isName := func(n string) bool { return n == name || access.UserNameOf(n) == name }
 	people := map[string]bool{who: true}
 	for _, token := range all {
 		if slices.ContainsFunc(authorNames(token), isName) {
@@ -195,28 +196,28 @@ func (w Writer) revokePerson(who string) *orrerypb.Answer {
 		answer.LoginsLeft = left
 		return answer
 	case left > 0:
-		return apply.Refuse(orrery.Forbidden, "nothing was revoked: %s", DescribeLoginLeft(who))
+		return apply.Refuse(check.Forbidden, "nothing was revoked: %s", DescribeLoginLeft(who))
 	}
-	return apply.Refuse(orrery.NotFound, "no token or login of %q", who)
+	return apply.Refuse(check.NotFound, "no token or login of %q", who)
 }
 
 // readsAuthorsScope reports whether a login may read in a scope that the author administers.
 func (w Writer) readsAuthorsScope(login *orrerypb.TokenRecord) bool {
 	theirs := wire.ToRights(Directory{w.KV, w.Meta.Version, w.Scopes}.grantsOfPerson(login.Name, login.Groups))
-	reads := func(scope string) bool { return theirs.May(orrery.RoleRead, scope) }
-	return slices.ContainsFunc(w.Rights.Where(orrery.RoleAdmin), reads)
+	reads := func(scope string) bool { return theirs.May(access.RoleRead, scope) }
+	return slices.ContainsFunc(w.Rights.Where(access.RoleAdmin), reads)
 }
 
 // revokeByName is revokePerson for a state before version 7, which knows people only by their names.
 func (w Writer) revokeByName(who string) *orrerypb.Answer {
-	name := orrery.FoldGroup(who)
+	name := access.FoldGroup(who)
 	tokens := findTokens(w.KV, func(record string) bool {
-		created := orrery.FoldGroup(peek.Bytes(peek.Bytes(record, tokenAuthor), authorWho)) == name
-		return created || (isLogin(record) && orrery.FoldGroup(peek.Bytes(record, tokenName)) == name)
+		created := access.FoldGroup(peek.Bytes(peek.Bytes(record, tokenAuthor), authorWho)) == name
+		return created || (isLogin(record) && access.FoldGroup(peek.Bytes(record, tokenName)) == name)
 	})
 	tokens = slices.DeleteFunc(tokens, func(t *orrerypb.TokenRecord) bool { return !w.administers(t) })
 	if len(tokens) == 0 {
-		return apply.Refuse(orrery.NotFound, "no token or login of %q", who)
+		return apply.Refuse(check.NotFound, "no token or login of %q", who)
 	}
 	return w.revoke(tokens...)
 }

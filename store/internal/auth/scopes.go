@@ -1,11 +1,12 @@
-package access
+package auth
 
 import (
 	"cmp"
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -15,22 +16,22 @@ import (
 
 // Scopes is the parsed form of the defined scopes. It is immutable. The zero value has none.
 type Scopes struct {
-	byName    map[string]*orrery.Scope
-	confining orrery.Scopes             // the same, for placing jobs
-	grants    map[string][]orrery.Grant // by the entry of a person that gets them
-	pipelines map[string]orrery.Role    // by reference
+	byName    map[string]*access.Scope
+	confining access.Scopes             // the same, for placing jobs
+	grants    map[string][]access.Grant // by the entry of a person that gets them
+	pipelines map[string]access.Role    // by reference
 	readers   map[string][]string       // the scopes that have an entry in read_tokens, by entry
 }
 
 // ParseScopes parses the current versions of the scopes, which must be sorted by name.
 func ParseScopes(current []*orrerypb.NamedRecord) Scopes {
 	s := Scopes{
-		byName:    map[string]*orrery.Scope{},
-		grants:    map[string][]orrery.Grant{},
-		pipelines: map[string]orrery.Role{},
+		byName:    map[string]*access.Scope{},
+		grants:    map[string][]access.Grant{},
+		pipelines: map[string]access.Role{},
 		readers:   map[string][]string{},
 	}
-	var all []orrery.Scope
+	var all []access.Scope
 	for _, record := range current {
 		scope := wire.ToScope(record.Named)
 		scope.ReservesUsers = record.ReservesUsers
@@ -40,7 +41,7 @@ func ParseScopes(current []*orrerypb.NamedRecord) Scopes {
 		for _, grant := range scope.Grants() {
 			s.grants[grant.Group] = append(s.grants[grant.Group], grant)
 			if slices.Contains(ambiguous, grant.Group) {
-				asGroup := orrery.GroupPrefix + grant.Group
+				asGroup := access.GroupPrefix + grant.Group
 				s.grants[asGroup] = append(s.grants[asGroup], grant)
 			}
 		}
@@ -51,7 +52,7 @@ func ParseScopes(current []*orrerypb.NamedRecord) Scopes {
 			s.readers[entry] = append(s.readers[entry], scope.Name)
 		}
 	}
-	s.confining = orrery.NewScopes(all)
+	s.confining = access.NewScopes(all)
 	return s
 }
 
@@ -59,14 +60,14 @@ func ParseScopes(current []*orrerypb.NamedRecord) Scopes {
 func (s *Scopes) Scoped() bool { return len(s.byName) > 0 }
 
 // Scope returns the definition that confines the jobs of a scope, or nil if the scope is only a label, "" or
-// [orrery.AllScopes]. It is shared and must not be modified.
-func (s *Scopes) Scope(name string) *orrery.Scope { return s.confining.Named(name) }
+// [access.AllScopes]. It is shared and must not be modified.
+func (s *Scopes) Scope(name string) *access.Scope { return s.confining.Named(name) }
 
 // Confining returns the scopes that confine jobs.
-func (s *Scopes) Confining() orrery.Scopes { return s.confining }
+func (s *Scopes) Confining() access.Scopes { return s.confining }
 
-// ByName returns all definitions, including that of [orrery.AllScopes]. They are shared and must not be modified.
-func (s *Scopes) ByName() map[string]*orrery.Scope { return s.byName }
+// ByName returns all definitions, including that of [access.AllScopes]. They are shared and must not be modified.
+func (s *Scopes) ByName() map[string]*access.Scope { return s.byName }
 
 // SameConfinement reports whether two definitions of a scope give its jobs the same members, users and secrets.
 func SameConfinement(a, b *orrerypb.Scope) bool {
@@ -79,16 +80,16 @@ func SameConfinement(a, b *orrerypb.Scope) bool {
 // change neither its confinement nor its quotas.
 func PermitScope(c *apply.Context, command *orrerypb.WriteNamed, former *orrerypb.Named) error {
 	if c.Author.Way == WayAnonymous {
-		return orrery.Errorf(orrery.Forbidden, "once a scope is defined, every request needs a token: "+addAdminToken)
+		return check.Errorf(check.Forbidden, "once a scope is defined, every request needs a token: "+addAdminToken)
 	}
 	next := command.Named.Team
 	sameLimits := former != nil && SameConfinement(former.Team, next) &&
 		maps.Equal(former.Team.GetQuotas(), next.GetQuotas())
 	var ofCluster error
 	if command.Delete || !sameLimits {
-		ofCluster = c.Rights.Check(orrery.RoleAdmin, orrery.AllScopes)
+		ofCluster = c.Rights.Check(access.RoleAdmin, access.AllScopes)
 	}
-	ofScope := c.CheckRole(orrery.RoleAdmin, command.Named.Name, nil)
+	ofScope := c.CheckRole(access.RoleAdmin, command.Named.Name, nil)
 	return cmp.Or(ofCluster, ofScope, checkIssuers(c, next, former.GetTeam()))
 }
 

@@ -1,9 +1,10 @@
-package access
+package auth
 
 import (
 	"cmp"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -21,7 +22,7 @@ var tokenTable = &kv.Table{Space: records.Tokens.Prefix, Read: func(key, value s
 // TokenFill returns how full the table of tokens is for a scope. Logins do not count.
 func TokenFill(t *kv.Tx, scope string) teams.Fill {
 	all := int64(t.Count(records.Tokens.Prefix)) - CountLogins(t)
-	return teams.Fill{Own: t.Usage(tokenTable).Size(scope), All: all, Limit: orrery.MaxTokens}
+	return teams.Fill{Own: t.Usage(tokenTable).Size(scope), All: all, Limit: access.MaxTokens}
 }
 
 // CountLogins returns the number of stored logins.
@@ -37,12 +38,12 @@ func CountValid(t *kv.Tx, scope string, at int64) int64 {
 func (w Writer) makeRoom(scope string, replaced []*orrerypb.TokenRecord) *orrerypb.Answer {
 	switch {
 	case !w.Has(feature.Shares):
-		if w.KV.Count(records.Tokens.Prefix)-len(replaced) >= orrery.MaxTokens {
-			return apply.Refuse(orrery.Conflict,
-				"the cluster has %d tokens and logins, which is the most it keeps; revoke one first", orrery.MaxTokens)
+		if w.KV.Count(records.Tokens.Prefix)-len(replaced) >= access.MaxTokens {
+			return apply.Refuse(check.Conflict,
+				"the cluster has %d tokens and logins, which is the most it keeps; revoke one first", access.MaxTokens)
 		}
 	case scope == "":
-		if CountLogins(w.KV)-int64(len(replaced)) >= orrery.MaxLogins {
+		if CountLogins(w.KV)-int64(len(replaced)) >= access.MaxLogins {
 			w.endSpareLogin()
 		}
 	case w.checkRoom(scope) != nil:
@@ -59,7 +60,7 @@ func (w Writer) makeRoom(scope string, replaced []*orrerypb.TokenRecord) *orrery
 func (w Writer) checkRoom(scope string) *orrerypb.Answer {
 	f := TokenFill(w.KV, scope)
 	if f.IsFull() {
-		return apply.Refuse(orrery.Conflict, "the cluster has %d tokens, which is the most it keeps; revoke one first",
+		return apply.Refuse(check.Conflict, "the cluster has %d tokens, which is the most it keeps; revoke one first",
 			f.Limit)
 	}
 	return w.Teams.CheckShare(scope, f, 1, "tokens", "revoke one first")

@@ -1,4 +1,4 @@
-package access
+package auth
 
 import (
 	"cmp"
@@ -7,8 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -24,7 +26,7 @@ import (
 // A worker that is forgotten or resigns is removed too, but as released: it may apply again by itself.
 
 // RemovedKept is how many removed workers are remembered, the latest ones. The key of an earlier one is merely unknown.
-const RemovedKept = orrery.MaxRemoteWorkers
+const RemovedKept = placement.MaxRemoteWorkers
 
 // LoadWorker returns a remote worker, even if it was removed, or nil.
 func LoadWorker(t *kv.Tx, name string) *orrerypb.WorkerRecord {
@@ -92,31 +94,31 @@ var writeWorkerCommand = apply.Declare(apply.Command[Writer, *orrerypb.WriteWork
 func (w Writer) admitWorker(request *orrerypb.AdmitWorker) *orrerypb.Answer {
 	token := loadToken(w.KV, w.Author.GetToken())
 	if w.Author.GetWay() != WayToken || !token.GetWorker() {
-		return apply.Refuse(orrery.Forbidden,
+		return apply.Refuse(check.Forbidden,
 			"this token admits no workers: "+
 				"create one with orrery token create NAME --role worker --scope SCOPE --tag KEY=VALUE")
 	}
-	if err := orrery.CheckMemberName(request.Name); err != nil {
-		return apply.Refuse(orrery.Invalid, "node-name %.130q: %v", request.Name, err)
+	if err := check.MemberName(request.Name); err != nil {
+		return apply.Refuse(check.Invalid, "node-name %.130q: %v", request.Name, err)
 	}
 	if len(request.KeyHash) != sha256.Size {
-		return apply.Refuse(orrery.Invalid, "key: expected the SHA-256 of the worker's key")
+		return apply.Refuse(check.Invalid, "key: expected the SHA-256 of the worker's key")
 	}
 	found := surveyWorkers(w.KV, request)
-	f := teams.FillOf(found.byScope, token.Scope, orrery.MaxRemoteWorkers)
+	f := teams.FillOf(found.byScope, token.Scope, placement.MaxRemoteWorkers)
 	switch owner := found.keyOwner; {
 	case owner != nil && !IsMember(owner):
-		return apply.Refuse(orrery.Forbidden,
+		return apply.Refuse(check.Forbidden,
 			"worker %s was removed, and its key is void: to admit this machine again, empty its data-dir", owner.Name)
 	case owner != nil && owner.Name == request.Name:
 		return &orrerypb.Answer{Uid: owner.Admission}
 	case owner != nil:
-		return apply.Refuse(orrery.Conflict,
+		return apply.Refuse(check.Conflict,
 			"this key belongs to worker %s: use that node-name, or an empty data-dir", owner.Name)
 	case found.nameOwner != nil || request.NameTaken:
 		return w.refuseName(request.Name, found.nameOwner, token)
 	case f.IsFull():
-		return apply.Refuse(orrery.Conflict,
+		return apply.Refuse(check.Conflict,
 			"the cluster has %d remote workers, which is the most it admits; remove one first", f.Limit)
 	}
 	if refused := w.Teams.CheckShare(token.Scope, f, 1, "remote workers", "remove one first"); refused != nil {
@@ -145,15 +147,15 @@ func (w Writer) refuseName(name string, owner *orrerypb.WorkerRecord, token *orr
 	const cure = "choose another node-name, or free it with orrery member delete"
 	switch {
 	case !w.Has(feature.WorkerLives):
-		return apply.Refuse(orrery.Conflict, "the name %s is taken: %s %[1]s", name, cure)
+		return apply.Refuse(check.Conflict, "the name %s is taken: %s %[1]s", name, cure)
 	case owner.GetScope() != token.Scope:
-		return apply.Refuse(orrery.Conflict,
+		return apply.Refuse(check.Conflict,
 			"the name %s is taken: choose another node-name; orrery member list shows who has it", name)
 	case owner.ForgetAfterNs != 0:
-		return apply.Refuse(orrery.Conflict, "the name %s is taken until its worker has been away for %v: wait, %s %s",
+		return apply.Refuse(check.Conflict, "the name %s is taken until its worker has been away for %v: wait, %s %s",
 			name, time.Duration(max(owner.ForgetAfterNs, owner.AwayUpToNs)), cure, owner.Name)
 	}
-	return apply.Refuse(orrery.Conflict, "the name %s is taken: %s %s", name, cure, owner.Name)
+	return apply.Refuse(check.Conflict, "the name %s is taken: %s %s", name, cure, owner.Name)
 }
 
 var (
@@ -192,7 +194,7 @@ func surveyWorkers(t *kv.Tx, request *orrerypb.AdmitWorker) survey {
 func (w Writer) removeWorker(name string) *orrerypb.Answer {
 	worker := LoadWorker(w.KV, name)
 	if !IsMember(worker) {
-		return apply.Refuse(orrery.NotFound, "no remote worker %q", name)
+		return apply.Refuse(check.NotFound, "no remote worker %q", name)
 	}
 	return w.voidKey(worker, ActionRemoveMember)
 }
@@ -234,13 +236,13 @@ func (w Writer) publishWorker(worker *orrerypb.WorkerRecord, event string) *orre
 
 // ListWorkers returns what [FindWorkers] does, as far as a reader may see it: the workers of the reader's scopes, and
 // those of the whole cluster. Only members, which have no author, get the hashes of the keys.
-func ListWorkers(t *kv.Tx, reader orrery.Rights, author *orrerypb.Author, name string) (seen []*orrerypb.WorkerRecord) {
-	readsSomewhere := len(reader.Where(orrery.RoleRead)) > 0
+func ListWorkers(t *kv.Tx, reader access.Rights, author *orrerypb.Author, name string) (seen []*orrerypb.WorkerRecord) {
+	readsSomewhere := len(reader.Where(access.RoleRead)) > 0
 	for _, w := range FindWorkers(t, name) {
 		if author != nil {
 			w.KeyHash = nil
 		}
-		if reader.May(orrery.RoleRead, w.Scope) || (w.Scope == orrery.AllScopes && readsSomewhere) {
+		if reader.May(access.RoleRead, w.Scope) || (w.Scope == access.AllScopes && readsSomewhere) {
 			seen = append(seen, w)
 		}
 	}

@@ -1,4 +1,4 @@
-package access
+package auth
 
 import (
 	"cmp"
@@ -8,8 +8,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/audit"
@@ -117,17 +119,17 @@ func (w Writer) permitToken(command *orrerypb.WriteToken) error {
 	case way == "", revokes:
 		return nil
 	case token.GetScope() == "":
-		return orrery.Errorf(orrery.Forbidden, "only members create logins and note the use of tokens")
+		return check.Errorf(check.Forbidden, "only members create logins and note the use of tokens")
 	case way == WayAnonymous:
-		return orrery.Errorf(orrery.Forbidden, "tokens protect nothing while callers need none: "+addAdminToken)
+		return check.Errorf(check.Forbidden, "tokens protect nothing while callers need none: "+addAdminToken)
 	case way == WayToken, way == WayPipeline:
-		return orrery.Errorf(orrery.Forbidden,
+		return check.Errorf(check.Forbidden,
 			"a token of the cluster cannot create others: log in, or use a token of the configuration")
 	case token.Worker && w.Has(feature.Workers) && !w.Author.Admin:
-		return orrery.Errorf(orrery.Forbidden, "a token for workers decides where the jobs of a scope run, "+
+		return check.Errorf(check.Forbidden, "a token for workers decides where the jobs of a scope run, "+
 			"so it needs the role admin in the whole cluster (scope *)")
 	}
-	return w.CheckRole(orrery.RoleAdmin, token.Scope, nil)
+	return w.CheckRole(access.RoleAdmin, token.Scope, nil)
 }
 
 func (w Writer) writeToken(command *orrerypb.WriteToken) *orrerypb.Answer {
@@ -144,7 +146,7 @@ func (w Writer) writeToken(command *orrerypb.WriteToken) *orrerypb.Answer {
 	case *orrerypb.WriteToken_Revoke:
 		token := loadToken(w.KV, change.Revoke)
 		if token == nil || !w.administers(token) {
-			return apply.Refuse(orrery.NotFound, "no token %d", change.Revoke)
+			return apply.Refuse(check.NotFound, "no token %d", change.Revoke)
 		}
 		return w.revoke(token)
 	case *orrerypb.WriteToken_EndLogins:
@@ -157,12 +159,12 @@ func (w Writer) writeToken(command *orrerypb.WriteToken) *orrerypb.Answer {
 		}
 		return w.revokeByName(change.RevokeBy)
 	}
-	return apply.Refuse(orrery.Invalid, "token: expected one to create or to revoke")
+	return apply.Refuse(check.Invalid, "token: expected one to create or to revoke")
 }
 
 // administers reports whether the author may revoke a token or login. Everyone may end their own.
 func (w Writer) administers(token *orrerypb.TokenRecord) bool {
-	return w.Rights.May(orrery.RoleAdmin, token.Scope) || token.Id == w.Author.GetToken()
+	return w.Rights.May(access.RoleAdmin, token.Scope) || token.Id == w.Author.GetToken()
 }
 
 func (w Writer) createToken(request *orrerypb.TokenRecord) *orrerypb.Answer {
@@ -177,7 +179,7 @@ func (w Writer) createToken(request *orrerypb.TokenRecord) *orrerypb.Answer {
 	if refused != nil {
 		return refused
 	}
-	if refused := w.CheckQuota(request.Scope, orrery.QuotaTokens, 1); refused != nil {
+	if refused := w.CheckQuota(request.Scope, access.QuotaTokens, 1); refused != nil {
 		return refused
 	}
 	if refused := w.makeRoom(request.Scope, replaced); refused != nil {
@@ -206,7 +208,7 @@ func (w Writer) replacedBy(request *orrerypb.TokenRecord) (replaced []*orrerypb.
 		return peek.Bytes(record, tokenName) == request.Name && peek.Bytes(record, tokenScope) == request.Scope
 	})
 	if len(same) > 0 && same[0].ExpiresNs > w.At {
-		return nil, apply.Refuse(orrery.Conflict,
+		return nil, apply.Refuse(check.Conflict,
 			"scope %s already has a token %q: choose another name, or revoke that one first",
 			request.Scope, request.Name)
 	}
@@ -216,30 +218,30 @@ func (w Writer) replacedBy(request *orrerypb.TokenRecord) (replaced []*orrerypb.
 func (w Writer) checkToken(t *orrerypb.TokenRecord) error {
 	_, taken := w.KV.Get(HashKey(t.GetHash()))
 	forWorkers := t.GetWorker() && w.Has(feature.Workers)
-	switch role := orrery.Role(t.GetRole()); {
+	switch role := access.Role(t.GetRole()); {
 	case len(t.GetHash()) != sha256.Size || taken:
-		return orrery.Invalidf("token: expected the SHA-256 of a new token")
-	case t.ExpiresNs <= w.At || t.ExpiresNs > w.At+int64(orrery.MaxTokenLife):
-		return orrery.Invalidf("expires: expected a time in the future, at most a year ahead")
+		return check.Invalidf("token: expected the SHA-256 of a new token")
+	case t.ExpiresNs <= w.At || t.ExpiresNs > w.At+int64(access.MaxTokenLife):
+		return check.Invalidf("expires: expected a time in the future, at most a year ahead")
 	case forWorkers && (t.Scope == "" || t.Role != 0):
-		return orrery.Invalidf("token %q: for workers, expected a scope and no other role", t.Name)
+		return check.Invalidf("token %q: for workers, expected a scope and no other role", t.Name)
 	case t.Scope == "" && (t.Name == "" || t.Role != 0 || t.Proxy || proto.Size(t) > maxTokenBytes):
-		return orrery.Invalidf("login: expected a person, without a role, and at most %d bytes of groups",
+		return check.Invalidf("login: expected a person, without a role, and at most %d bytes of groups",
 			maxTokenBytes)
 	case t.Scope == "":
 		return nil
-	case t.Role == 0 && !forWorkers, t.Role > uint32(orrery.RoleAdmin), len(t.Groups) > 0:
-		return orrery.Invalidf("token %q: expected the role ping, read, run, write or admin, and no groups", t.Name)
-	case t.Proxy && (t.Scope != orrery.AllScopes || role != orrery.RoleAdmin):
-		return orrery.Invalidf("token %q: the role proxy is worth admin in the whole cluster, and takes no scope",
+	case t.Role == 0 && !forWorkers, t.Role > uint32(access.RoleAdmin), len(t.Groups) > 0:
+		return check.Invalidf("token %q: expected the role ping, read, run, write or admin, and no groups", t.Name)
+	case t.Proxy && (t.Scope != access.AllScopes || role != access.RoleAdmin):
+		return check.Invalidf("token %q: the role proxy is worth admin in the whole cluster, and takes no scope",
 			t.Name)
-	case t.Scope != orrery.AllScopes && w.Scopes.Scope(t.Scope) == nil:
-		return orrery.Invalidf("token %q: scope %q is not defined: define it first, with orrery job apply",
+	case t.Scope != access.AllScopes && w.Scopes.Scope(t.Scope) == nil:
+		return check.Invalidf("token %q: scope %q is not defined: define it first, with orrery job apply",
 			t.Name, t.Scope)
 	case forWorkers:
-		return cmp.Or(orrery.CheckTokenName(t.Name), orrery.CheckWorkerTags(t.Tags))
+		return cmp.Or(access.CheckTokenName(t.Name), placement.CheckWorkerTags(t.Tags))
 	}
-	return orrery.CheckTokenName(t.Name)
+	return access.CheckTokenName(t.Name)
 }
 
 func (w Writer) revoke(tokens ...*orrerypb.TokenRecord) *orrerypb.Answer {
@@ -262,14 +264,14 @@ func (w Writer) auditToken(token *orrerypb.TokenRecord, action, actionForLogin s
 
 // ListTokens fills in the Tokens and Cut of a response: the tokens of the scopes that a reader administers, without
 // their hashes. Logins belong to the whole cluster.
-func ListTokens(t *kv.Tx, reader orrery.Rights, req *orrerypb.ListTokensRequest, r *orrerypb.Response) {
+func ListTokens(t *kv.Tx, reader access.Rights, req *orrerypb.ListTokensRequest, r *orrerypb.Response) {
 	size := 0
 	t.Scan(records.Tokens.Prefix, records.Tokens.Key(req.After+1), func(key, value string) bool {
 		if size > tokenBytesListed {
 			r.Cut = true
 			return false
 		}
-		if reader.May(orrery.RoleAdmin, peek.Bytes(value, tokenScope)) {
+		if reader.May(access.RoleAdmin, peek.Bytes(value, tokenScope)) {
 			token := loadToken(t, records.LastNumber(key))
 			token.Hash = nil
 			r.Tokens = append(r.Tokens, token)

@@ -1,11 +1,11 @@
-package access
+package auth
 
 import (
 	"cmp"
 	"fmt"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -86,7 +86,7 @@ func (w Writer) release(worker *orrerypb.WorkerRecord, action string) *orrerypb.
 func (w Writer) changeWorker(change *orrerypb.ChangeWorker) *orrerypb.Answer {
 	worker := LoadWorker(w.KV, change.Name)
 	if !IsMember(worker) {
-		return apply.Refuse(orrery.NotFound, "no remote worker %q", change.Name)
+		return apply.Refuse(check.NotFound, "no remote worker %q", change.Name)
 	}
 	if change.AwayUpToNs != nil {
 		upTo := time.Duration(*change.AwayUpToNs)

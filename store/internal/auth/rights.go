@@ -1,15 +1,16 @@
-// Package access decides which roles the author of a request has, and keeps what proves who that is: tokens, logins and
+// Package auth decides which roles the author of a request has, and keeps what proves who that is: tokens, logins and
 // the keys of remote workers. Only their hashes are stored.
 //
 // Which role a command needs is declared with that command: see [apply.Command].
-package access
+package auth
 
 import (
 	"strings"
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -33,7 +34,7 @@ const (
 )
 
 // AllRights are the rights of the cluster's own actors. They must not be modified.
-var AllRights = orrery.Rights{orrery.AllScopes: orrery.RoleAdmin}
+var AllRights = access.Rights{access.AllScopes: access.RoleAdmin}
 
 // Directory looks up the roles of authors in a state.
 type Directory struct {
@@ -44,7 +45,7 @@ type Directory struct {
 
 // Rights returns the roles that an author has at a time, in Unix nanoseconds; 0 is any time. A nil author is the
 // cluster itself. The error is Forbidden if the author is no longer known.
-func (d Directory) Rights(author *orrerypb.Author, at int64) (orrery.Rights, error) {
+func (d Directory) Rights(author *orrerypb.Author, at int64) (access.Rights, error) {
 	if author.GetWay() == "" {
 		return AllRights, nil
 	}
@@ -57,31 +58,31 @@ func (d Directory) grants(author *orrerypb.Author, at int64) ([]*orrerypb.Grant,
 	role := author.GetRole()
 	switch author.GetWay() {
 	case "":
-		role = uint32(orrery.RoleAdmin)
+		role = uint32(access.RoleAdmin)
 	case WayAnonymous:
 		if d.Scopes.Scoped() {
-			return nil, orrery.Errorf(orrery.Forbidden, "the cluster has scopes, so every request needs a token")
+			return nil, check.Errorf(check.Forbidden, "the cluster has scopes, so every request needs a token")
 		}
 	case WayProxy:
 		checksProxy := author.Proxy != 0 && feature.Has(d.Version, feature.People)
 		if checksProxy && loadToken(d.KV, author.Proxy).GetExpiresNs() <= at {
-			return nil, orrery.Errorf(orrery.Forbidden, "the token of the proxy has expired or was revoked")
+			return nil, check.Errorf(check.Forbidden, "the token of the proxy has expired or was revoked")
 		}
 		return d.grantsOfPerson(author.Who, author.Groups), nil
 	case WayWorker:
 		w := LoadWorker(d.KV, author.Who)
 		if !IsMember(w) || w.Admission != author.Token {
-			return nil, orrery.Errorf(orrery.Forbidden, "worker %s was removed", author.Who)
+			return nil, check.Errorf(check.Forbidden, "worker %s was removed", author.Who)
 		}
 		// The store lets it only book files.
-		return []*orrerypb.Grant{{Scope: w.Scope, Role: uint32(orrery.RoleRun)}}, nil
+		return []*orrerypb.Grant{{Scope: w.Scope, Role: uint32(access.RoleRun)}}, nil
 	case WayPipeline:
 		return d.Scopes.grantsOfPipelines(author.Pipelines)
 	case WayToken, WayLogin:
 		token := loadToken(d.KV, author.Token)
 		switch {
 		case token == nil || token.ExpiresNs <= at:
-			return nil, orrery.Errorf(orrery.Forbidden, "the %s has expired or was revoked", author.Way)
+			return nil, check.Errorf(check.Forbidden, "the %s has expired or was revoked", author.Way)
 		case token.Worker && token.Role == 0:
 			return nil, nil
 		case token.Scope == "":
@@ -89,7 +90,7 @@ func (d Directory) grants(author *orrerypb.Author, at int64) ([]*orrerypb.Grant,
 		}
 		return d.Scopes.grantsOfToken(token), nil
 	}
-	return []*orrerypb.Grant{{Scope: orrery.AllScopes, Role: role}}, nil
+	return []*orrerypb.Grant{{Scope: access.AllScopes, Role: role}}, nil
 }
 
 // Identify fills in the Scoped, Tokens and Grants of a response: the token with a hash, even if it has expired, and its
@@ -122,7 +123,7 @@ func Authenticate(c *apply.Context, scopes *Scopes) (err error) {
 	if author.Way == WayToken && c.Has(feature.Approvals) {
 		author.Maker = makerOf(loadToken(c.KV, author.Token))
 	}
-	author.Admin = c.Rights.May(orrery.RoleAdmin, orrery.AllScopes)
+	author.Admin = c.Rights.May(access.RoleAdmin, access.AllScopes)
 	author.Pipelines = nil
 	author.Groups = nil
 	c.Author = author
@@ -156,7 +157,7 @@ type Writer struct {
 	Log    audit.Log
 
 	// CheckQuota refuses to add to a scope beyond its quota, or returns nil.
-	CheckQuota func(scope string, q orrery.Quota, added int64) *orrerypb.Answer
+	CheckQuota func(scope string, q access.Quota, added int64) *orrerypb.Answer
 }
 
 // Commands are the commands for tokens, logins and remote workers.

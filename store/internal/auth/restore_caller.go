@@ -1,4 +1,4 @@
-package access
+package auth
 
 import (
 	"bytes"
@@ -8,7 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/access"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -54,7 +54,7 @@ func (k Kept) IsAdminIn(restored Directory, author *orrerypb.Author, at int64) b
 		}
 	}
 	rights, err := restored.Rights(author, at)
-	return err == nil && rights.May(orrery.RoleAdmin, orrery.AllScopes)
+	return err == nil && rights.May(access.RoleAdmin, access.AllScopes)
 }
 
 // AddCredential copies a token or login from the state before the restore into the backup t, and returns the name of
@@ -122,7 +122,7 @@ func (k Kept) WithAdminEntry(backup, replaced *orrerypb.NamedRecord, author *orr
 func (k Kept) copyAdminRole(to, from *orrerypb.NamedRecord, name string, groups []string) bool {
 	scopes := ParseScopes([]*orrerypb.NamedRecord{from})
 	grants := Directory{Version: k.version, Scopes: &scopes}.grantsOfPerson(name, groups)
-	if len(grants) == 0 || orrery.Role(grants[0].Role) != orrery.RoleAdmin {
+	if len(grants) == 0 || access.Role(grants[0].Role) != access.RoleAdmin {
 		return false
 	}
 	entry := grants[0].Group
@@ -144,7 +144,7 @@ func (k Kept) copyAdminRole(to, from *orrerypb.NamedRecord, name string, groups 
 func copyAdminPipeline(to, from *orrerypb.Scope, references []string) bool {
 	for _, stored := range from.GetPipelines() {
 		p := wire.ToPipeline(stored)
-		if p.Role == orrery.RoleAdmin && slices.Contains(references, p.Reference(orrery.AllScopes)) {
+		if p.Role == access.RoleAdmin && slices.Contains(references, p.Reference(access.AllScopes)) {
 			hasName := func(other *orrerypb.Pipeline) bool { return other.Name == p.Name }
 			to.Pipelines = append(slices.DeleteFunc(to.Pipelines, hasName), stored)
 			return true
