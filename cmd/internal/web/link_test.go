@@ -29,7 +29,7 @@ func TestTheFolderCanBeLinked(t *testing.T) {
 func TestALazyImportIsLinkedWhateverFollowsIt(t *testing.T) {
 	for _, after := range []string{";", ".then(run);", ".catch(fail);"} {
 		first, _, err := link(modulesOf(`import("./late.js")`+after+"\n", "late.js", ""), "./rest.js")
-		if err != nil || !strings.Contains(first, `$load(3)`+after) {
+		if err != nil || !strings.Contains(first, `$load("late.js")`+after) {
 			t.Errorf("%s: %v in\n%s", after, err, first)
 		}
 	}
@@ -44,20 +44,20 @@ func TestEachModuleIsLinkedOnceAfterItsImports(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const wantFirst = `$modules[3] = (() => {
+	const wantFirst = `$modules["a.js"] = (() => {
 const a = 1;
 async function f() {}
 return { a, f };
 })();
-$modules[5] = (() => {
-const { a: b } = $modules[3];
-const page = ($load(4));
+$modules["main.js"] = (() => {
+const { a: b } = $modules["a.js"];
+const page = /** @type {import("./c.js").T} */ ($load("pages/late.js"));
 return {  };
 })();
 `
 	const wantRest = `export default ($modules, $load) => {
-$modules[4] = (() => {
-const { a } = $modules[3];
+$modules["pages/late.js"] = (() => {
+const { a } = $modules["a.js"];
 class Late {}
 return { Late };
 })();
@@ -80,51 +80,5 @@ func TestTheLinkerRejectsWhatItCannotLink(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", source, err, want)
 		}
-	}
-}
-
-func TestCommentsAreDroppedAndTextsKept(t *testing.T) {
-	const texts = "const text = `a; // kept\n  // kept\n\n/* kept */\n`;\nf(\"a; // kept\");\nf('a, // kept');\nf(/[; // kept]/);\n"
-	source := "// a ` in a comment\n\n/**\n * gone\n */\n  f(); // gone\n/** @type {T} */ (x).y = 1;\n" +
-		texts + "  /** gone */\n"
-	if got, want := withoutComments(source), "f();\n(x).y = 1;\n"+texts; got != want {
-		t.Errorf("got\n%s\nwant\n%s", got, want)
-	}
-}
-
-func TestWrappedLinesAreJoined(t *testing.T) {
-	for source, want := range map[string]string{
-		"f(a,\n  b\n    && c\n    ? d\n    : e);\ng();\n": "f(a, b && c ? d : e);\ng();\n",
-
-		"f(a, // it's kept,\n  b // this/too\n  && c);\n": "f(a, // it's kept,\nb // this/too\n&& c);\n",
-		"f(`a,\n: b`);\n": "f(`a,\n: b`);\n",
-	} {
-		if got := withoutComments(source); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	}
-}
-
-func TestOnlyNeedlessBreaksAreDropped(t *testing.T) {
-	const kept = "a = 1\nb = `x;\n}`; // why;\n"
-	got := withoutBreaks("if (a) {\nf([\nb\n]);\nreturn\n}\n" + kept + "g();\n")
-	if want := "if (a) {f([b]);return}\n" + kept + "g();\n"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
-func TestOnlyNeedlessSpacesAreDropped(t *testing.T) {
-	const kept = "f(\"a, \\\" = b\");\nf('a, b');\nf(/\", {2}/);\nf(`a, b\nc: d\n, e`);\nreturn a - -b;\n" +
-		"f(`a, ${b}`);\nf(`${a ? `b, c` : d}, e`);\n"
-	got := withoutSpaces(kept + "const a = (b, c) => b && c ? { d: \"e\" } : f;\n")
-	if want := kept + "const a=(b,c)=>b&&c?{d:\"e\"}:f;\n"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
-func TestCompactStylesKeepTheirMeaning(t *testing.T) {
-	const sheet = "/* it's gone */\n.a :is(b, c) > d:hover { margin: calc(1px + 2px) 0; content: \"a, b; \"; } /* too */\n.e {\n}\n"
-	if got, want := compactStyles(sheet), `.a :is(b,c)>d:hover{margin:calc(1px + 2px) 0;content:"a, b; "}.e{}`; got != want {
-		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"testing"
 )
 
-// line is a proxy before a member that measures a visit in round trips and bytes, whatever the machine's
+// line is a proxy before a member that measures a visit in round trips, whatever the machine's
 // load. A round trip is a set of requests. The line answers none of them before all have arrived, so they
 // cannot depend on each other, and it holds back all others, so the page has to do without them.
 type line struct {
@@ -24,21 +24,14 @@ type line struct {
 	mu      sync.Mutex
 	trips   []*trip
 	opened  chan struct{} // closed while all requests pass
-	bytes   traffic       // of the responses in trips
 	instead http.HandlerFunc
 }
-
-// traffic is the bytes of the static files, and of the answers of the API.
-type traffic struct{ files, answers int }
 
 type trip struct {
 	requests []string // each is a path, and the beginning of a query
 	arrived  map[int]bool
 	complete chan struct{}
 }
-
-// headerBytes is about the size of a response's headers.
-const headerBytes = 500
 
 func newLine(t *testing.T, m *member) *line {
 	target, err := url.Parse(m.url)
@@ -50,22 +43,17 @@ func newLine(t *testing.T, m *member) *line {
 	l := &line{opened: make(chan struct{})}
 	close(l.opened)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		turn, counts := l.admit(r)
 		select {
-		case <-turn:
+		case <-l.admit(r):
 		case <-r.Context().Done():
 			return
 		}
 		l.mu.Lock()
 		instead := l.instead
 		l.mu.Unlock()
-		switch {
-		case instead != nil && r.URL.Path == "/ui/":
+		if instead != nil && r.URL.Path == "/ui/" {
 			instead(w, r)
-		case counts:
-			l.count(r, headerBytes)
-			proxy.ServeHTTP(counted{w, r, l}, r)
-		default:
+		} else {
 			proxy.ServeHTTP(w, r)
 		}
 	}))
@@ -77,8 +65,8 @@ func newLine(t *testing.T, m *member) *line {
 	return l
 }
 
-// admit returns what a request has to wait for, and whether its bytes count.
-func (l *line) admit(r *http.Request) (turn <-chan struct{}, counts bool) {
+// admit returns what a request has to wait for.
+func (l *line) admit(r *http.Request) <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, trip := range l.trips {
@@ -94,14 +82,14 @@ func (l *line) admit(r *http.Request) (turn <-chan struct{}, counts bool) {
 		if first && len(trip.arrived) == len(trip.requests) {
 			close(trip.complete)
 		}
-		return trip.complete, first
+		return trip.complete
 	}
 	if strings.HasSuffix(r.URL.Path, ".svg") { // nothing waits for the icon, but it would occupy connections
 		now := make(chan struct{})
 		close(now)
-		return now, false
+		return now
 	}
-	return l.opened, false
+	return l.opened
 }
 
 // only holds back all requests but those of the round trips, until open is called.
@@ -109,19 +97,17 @@ func (l *line) only(trips ...[]string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.opened = make(chan struct{})
-	l.bytes = traffic{}
 	for _, requests := range trips {
 		l.trips = append(l.trips, &trip{requests: requests, arrived: map[int]bool{}, complete: make(chan struct{})})
 	}
 }
 
-// open lets all requests pass again, and returns the bytes of the round trips.
-func (l *line) open() traffic {
+// open lets all requests pass again.
+func (l *line) open() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	close(l.opened)
 	l.trips = nil
-	return l.bytes
 }
 
 // serveMainPage answers requests for the main page in place of the member.
@@ -129,25 +115,4 @@ func (l *line) serveMainPage(instead http.HandlerFunc) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.instead = instead
-}
-
-func (l *line) count(r *http.Request, bytes int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if strings.HasPrefix(r.URL.Path, "/ui/") {
-		l.bytes.files += bytes
-	} else {
-		l.bytes.answers += bytes
-	}
-}
-
-type counted struct {
-	http.ResponseWriter
-	request *http.Request
-	line    *line
-}
-
-func (c counted) Write(p []byte) (int, error) {
-	c.line.count(c.request, len(p))
-	return c.ResponseWriter.Write(p)
 }

@@ -10,7 +10,6 @@ import (
 	"compress/gzip"
 	"crypto/sha256"
 	"embed"
-	"encoding/json"
 	"fmt"
 	"io/fs"
 	"net/http"
@@ -82,19 +81,6 @@ var embedded = sync.OnceValue(func() *site {
 	return s
 })
 
-// lateSheets style nothing that the first script draws. They come with the second, so the first page does not
-// wait for them.
-var lateSheets = []string{
-	"pages/access.css", "pages/calendar.css", "pages/cluster.css", "pages/edit.css",
-	"pages/job.css", "pages/jobs.css", "pages/rehearse.css", "pages/search.css",
-}
-
-// adoptStyles ends the second script. Its parameter is a string of CSS, which the policy forbids in a style element.
-const adoptStyles = `const $sheet = new CSSStyleSheet();
-$sheet.replaceSync(%s);
-document.adoptedStyleSheets.push($sheet);
-`
-
 // newSite reads a folder and joins its scripts and styles. The single files stay available: in a rolling
 // upgrade, the main page of an older release asks for them.
 func newSite(folder fs.FS) (*site, error) {
@@ -118,22 +104,16 @@ func newSite(folder fs.FS) (*site, error) {
 	if err != nil {
 		return nil, err
 	}
-	styles, late := string(s.files["ui.css"].plain), ""
+	styles := slices.Clone(s.files["ui.css"].plain)
 	sheets, _ := fs.Glob(folder, "pages/*.css")
 	for _, name := range sheets {
-		if slices.Contains(lateSheets, name) {
-			late += string(s.files[name].plain)
-		} else {
-			styles += string(s.files[name].plain)
-		}
+		styles = append(styles, s.files[name].plain...)
 	}
-	quoted, _ := json.Marshal(compactStyles(late))
-	rest = withoutBreaks(withoutSpaces(rest)) + fmt.Sprintf(adoptStyles, quoted)
 	page := strings.ReplaceAll(string(s.files["index.html"].plain), "{version}", s.version)
 	s.files["index.html"] = NewFile("index.html", []byte(page)).cached(cachePage)
 	s.files[restName] = NewFile(restName, []byte(rest)).cached(immutable)
-	s.files["main.js"].joined = NewFile("main.js", []byte(withoutBreaks(withoutSpaces(first))))
-	s.files["ui.css"].joined = NewFile("ui.css", []byte(compactStyles(styles)))
+	s.files["main.js"].joined = NewFile("main.js", []byte(first))
+	s.files["ui.css"].joined = NewFile("ui.css", styles)
 	return s, nil
 }
 

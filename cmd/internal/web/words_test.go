@@ -10,6 +10,7 @@ import (
 
 var (
 	stringOfScript = regexp.MustCompile("\"(?:\\\\.|[^\"\\\\\n])*\"|`[^`]*`")
+	commentLine    = regexp.MustCompile(`(?m)^ *(//|/\*|\*).*`)
 	placeholder    = regexp.MustCompile(`\$\{[^{}]*\}`)
 	countedRuns    = regexp.MustCompile(`plural\([^"()]*"run\b`)
 	className      = regexp.MustCompile(`class: "[^"]*"`)
@@ -26,7 +27,7 @@ var retiredWords = map[string]*regexp.Regexp{
 
 // retiredIn returns the texts of a script that have a retired word.
 func retiredIn(script string) []string {
-	script = className.ReplaceAllString(withoutComments(script), "")
+	script = className.ReplaceAllString(commentLine.ReplaceAllString(script, ""), "")
 	found := countedRuns.FindAllString(script, -1)
 	for _, text := range stringOfScript.FindAllString(script, -1) {
 		for word, retired := range retiredWords {

@@ -78,7 +78,7 @@ export function completion({field, write, locate, signal}) {
           onclick: () => accept(one)
         },
           h("code", null, one.name),
-          one.about && h("span", { class: "soft" }, inOneLine(one.about).replaceAll("\x60", "")))),
+          one.about && h("span", { class: "soft" }, inOneLine(one.about).replaceAll("`", "")))),
       found.length > listed && h("li", { class: "soft", role: "presentation" }, "Keep typing to narrow the list."));
     if (offer && chosen >= 0) field.setAttribute("aria-activedescendant", `suggestion-${chosen}`);
     else field.removeAttribute("aria-activedescendant");
@@ -175,7 +175,7 @@ function explanation(root, entry) {
     h("a", { href: reference, target: "_blank", rel: "noopener noreferrer", title: "Open the reference" },
       h("code", null, path.join(".")), " ↗"),
     " ",
-    schema.description.split("\x60").map(
+    schema.description.split("`").map(
       (/** @type {string} */ part, /** @type {number} */ i) => (i % 2 ? h("code", null, part) : part)),
     ".",
     h("span", { class: "soft" }, values.length > 0 && ` Values: ${values.join(", ")}.`,
