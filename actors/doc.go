@@ -33,8 +33,8 @@
 // # Where to read
 //
 // Begin with scheduler.go, executor.go, chain.go and store.go. messages.go has what the actors say to each other.
-// props.go says which actors run where, and is the only file that depends on the actor library. The Dispatcher is large
-// enough for packages of its own, in internal/dispatch. What those share with this package is declared in
+// assembly.go says which actors run where, and package hosting wraps them for the actor library. The Dispatcher is
+// large enough for packages of its own, in internal/dispatch. What those share with this package is declared in
 // internal/actor, and has aliases here.
 //
 // The package starts no goroutines, reads no clocks and opens no files.

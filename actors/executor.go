@@ -88,10 +88,6 @@ type ExecutorBoot struct {
 	Scoped bool              // as in the last ScopesChanged
 }
 
-// MaxLineage is how many incarnations a member should remember. If the member has lost an attempt of an
-// older incarnation, that attempt is treated as another machine's, which only delays its retry.
-const MaxLineage = 32
-
 // overload is the multiple of its capacity that an Executor accepts before it refuses. The
 // Dispatcher respects the capacity, but may briefly know too few attempts after a change of leader.
 // It also uses spare capacity, which is less than the regular one. More than twice is a bug

@@ -455,12 +455,8 @@ const (
 	// quarter of a message between members.
 	maxSecrets = 16
 
-	// MaxSecret is the maximum length of a secret in bytes: more than any key or certificate
-	// with its chain.
-	MaxSecret = 64 << 10
-
 	// maxSealed allows for the overhead of sealing.
-	maxSealed = MaxSecret + 1<<10
+	maxSealed = option.MaxSecret + 1<<10
 )
 
 // checkSecret checks a secret that is to be set.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -182,5 +183,5 @@ func (g *Gateway) memberChanged(m Member) {
 	} else {
 		delete(g.names, m.Name)
 	}
-	g.setReader(m.Name, m.Server && m.Status == MemberAlive)
+	g.setReader(m.Name, m.Server && m.Status == placement.MemberAlive)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -516,8 +517,8 @@ func TestAnAgentAsksAServer(t *testing.T) {
 		{Name: "s1", Server: true},
 		{Name: "a2"},
 		{Name: "s3", Server: true},
-		{Name: "s3", Server: true, Status: MemberFailed},
-		{Name: "s4", Server: true, Status: MemberSuspect},
+		{Name: "s3", Server: true, Status: placement.MemberFailed},
+		{Name: "s4", Server: true, Status: placement.MemberSuspect},
 	} {
 		env.Give(MemberChanged{Member: m})
 	}

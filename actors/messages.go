@@ -105,16 +105,6 @@ type WatchesHeard struct{ Watches []*orrerypb.WatchedTrigger }
 // WatchProblems tells the Executor what the Watcher cannot do, for its heartbeats. The map must not be modified.
 type WatchProblems struct{ ByJob map[string]string }
 
-// MemberStatus is the status of a member according to gossip.
-type MemberStatus = actor.MemberStatus
-
-const (
-	MemberAlive   = actor.MemberAlive
-	MemberSuspect = actor.MemberSuspect
-	MemberFailed  = actor.MemberFailed
-	MemberLeft    = actor.MemberLeft
-)
-
 // Member is what the Roster knows of a member.
 type Member = actor.Member
 

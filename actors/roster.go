@@ -10,6 +10,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/internal/message"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -138,16 +139,16 @@ func (r *Roster) emitProbes(update, known Member) {
 	again := known.Name != "" && update.Incarnation > known.Incarnation
 	switch {
 	case update.Name == r.self.Name:
-		if update.Status != MemberAlive {
+		if update.Status != placement.MemberAlive {
 			r.env.Emit(ProbeDoubted)
 		}
 	case update.Incarnation < known.Incarnation:
 		r.env.Emit(ProbeOldIncarnation)
-	case again && known.Status == MemberLeft:
+	case again && known.Status == placement.MemberLeft:
 		r.env.Emit(ProbeCameBack)
-	case again && known.Status == MemberAlive:
+	case again && known.Status == placement.MemberAlive:
 		r.env.Emit(ProbeRestartUnannounced)
-	case update.Status == MemberLeft:
+	case update.Status == placement.MemberLeft:
 		r.env.Emit(ProbeMemberLeft)
 	case update.Tags == nil && known.Tags != nil:
 		r.env.Emit(ProbeTagsForgotten)
@@ -160,7 +161,7 @@ func (r *Roster) older(update, known Member) bool {
 		return update.Incarnation > known.Incarnation
 	}
 	return update.Incarnation < known.Incarnation ||
-		(update.Incarnation == known.Incarnation && known.Status == MemberLeft)
+		(update.Incarnation == known.Incarnation && known.Status == placement.MemberLeft)
 }
 
 func sameMember(a, b Member) bool {
@@ -242,7 +243,7 @@ func (r *Roster) forwardCheck(m *orrerypb.CheckRoute) {
 // spreads the load.
 func (r *Roster) ask() {
 	r.env.After(askEvery, rosterAsk{})
-	if r.leader != "" && r.members[r.leader].Status == MemberAlive {
+	if r.leader != "" && r.members[r.leader].Status == placement.MemberAlive {
 		return
 	}
 	servers := r.servers()
@@ -262,8 +263,8 @@ func (r *Roster) servers() []string {
 	var alive, others []string
 	for _, m := range r.list() {
 		switch {
-		case !m.Server || m.Status == MemberLeft:
-		case m.Status == MemberAlive:
+		case !m.Server || m.Status == placement.MemberLeft:
+		case m.Status == placement.MemberAlive:
 			alive = append(alive, m.Name)
 		default:
 			others = append(others, m.Name)

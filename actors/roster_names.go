@@ -10,7 +10,7 @@ func claimOf(m Member) placement.Claim {
 	if m.Name == "" {
 		return placement.NoClaim
 	}
-	return placement.ClaimOf(!m.Remote.IsZero(), m.Status == MemberLeft)
+	return placement.ClaimOf(!m.Remote.IsZero(), m.Status == placement.MemberLeft)
 }
 
 // holder returns who has a name, or the zero Member.
@@ -38,7 +38,7 @@ func (r *Roster) forgetMember(name string) {
 	}
 	r.publishForgotten(name)
 	// A removed worker would make it seem that the member has left, and so has ended its attempts.
-	if worker, listed := r.workers[name]; listed && worker.Status != MemberLeft {
+	if worker, listed := r.workers[name]; listed && worker.Status != placement.MemberLeft {
 		r.publish(worker)
 	}
 }

@@ -6,11 +6,12 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	"github.com/orrery-scheduler/orrery/internal/message"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 func TestANamePassesBetweenMembersAndWorkers(t *testing.T) {
-	member := func(status MemberStatus) any {
+	member := func(status placement.MemberStatus) any {
 		return MemberChanged{Member: Member{Name: "x", Incarnation: 7, Status: status}}
 	}
 	worker := WorkersChanged{Workers: []*orrerypb.WorkerRecord{{Name: "x", Admission: 1}}}
@@ -20,16 +21,16 @@ func TestANamePassesBetweenMembersAndWorkers(t *testing.T) {
 		updates []any
 		want    string // the holder, as the Dispatcher has last heard
 	}{
-		"a failed member keeps it":           {[]any{member(MemberFailed), worker}, "member"},
-		"one that has left does not":         {[]any{member(MemberLeft), worker}, "worker"},
-		"a deleted one frees it":             {[]any{member(MemberFailed), forgotten}, "nobody"},
-		"for a worker":                       {[]any{member(MemberFailed), forgotten, worker}, "worker"},
-		"also if this server learns it late": {[]any{member(MemberFailed), worker, forgotten}, "worker"},
-		"but it may return":                  {[]any{member(MemberFailed), forgotten, member(MemberAlive)}, "member"},
-		"a member displaces a worker":        {[]any{worker, member(MemberAlive)}, "member"},
-		"and outlasts its record":            {[]any{worker, member(MemberAlive), removed, unlisted}, "member"},
-		"a worker outlasts a tombstone":      {[]any{member(MemberLeft), worker, forgotten}, "worker"},
-		"a removed worker does not return":   {[]any{removed, member(MemberFailed), forgotten}, "nobody"},
+		"a failed member keeps it":           {[]any{member(placement.MemberFailed), worker}, "member"},
+		"one that has left does not":         {[]any{member(placement.MemberLeft), worker}, "worker"},
+		"a deleted one frees it":             {[]any{member(placement.MemberFailed), forgotten}, "nobody"},
+		"for a worker":                       {[]any{member(placement.MemberFailed), forgotten, worker}, "worker"},
+		"also if this server learns it late": {[]any{member(placement.MemberFailed), worker, forgotten}, "worker"},
+		"but it may return":                  {[]any{member(placement.MemberFailed), forgotten, member(placement.MemberAlive)}, "member"},
+		"a member displaces a worker":        {[]any{worker, member(placement.MemberAlive)}, "member"},
+		"and outlasts its record":            {[]any{worker, member(placement.MemberAlive), removed, unlisted}, "member"},
+		"a worker outlasts a tombstone":      {[]any{member(placement.MemberLeft), worker, forgotten}, "worker"},
+		"a removed worker does not return":   {[]any{removed, member(placement.MemberFailed), forgotten}, "nobody"},
 	} {
 		env := newTestRoster(true)
 		gateway, _ := newLeadingGateway()
@@ -65,7 +66,7 @@ func TestANamePassesBetweenMembersAndWorkers(t *testing.T) {
 
 func TestAnAgentAsksForTheLeaderOnceThatIsForgotten(t *testing.T) {
 	env := newTestRoster(false)
-	env.Give(MemberChanged{Member: Member{Name: "s1", Incarnation: 1, Server: true, Status: MemberFailed}})
+	env.Give(MemberChanged{Member: Member{Name: "s1", Incarnation: 1, Server: true, Status: placement.MemberFailed}})
 	env.Give(MemberChanged{Member: Member{Name: "s2", Incarnation: 1, Server: true}})
 	env.Give(&orrerypb.LeaderKnown{Term: 1, Leader: "s1"})
 	env.Give(message.MemberForgotten{Name: "s1"})
@@ -79,7 +80,7 @@ func TestTheRosterKeepsNoNameThatIsNoLongerListed(t *testing.T) {
 	env := newTestRoster(true)
 	for i := range uint64(10) {
 		name := fmt.Sprint("g", i)
-		env.Give(MemberChanged{Member: Member{Name: name, Incarnation: 1, Status: MemberFailed}})
+		env.Give(MemberChanged{Member: Member{Name: name, Incarnation: 1, Status: placement.MemberFailed}})
 		env.Give(message.MemberForgotten{Name: name})
 		record := &orrerypb.WorkerRecord{Name: fmt.Sprint("w", i), Admission: i + 1, RemovedNs: 1}
 		env.Give(WorkersChanged{Workers: []*orrerypb.WorkerRecord{record}, All: true})

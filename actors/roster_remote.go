@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -39,12 +40,12 @@ func (r *Roster) workersChanged(m WorkersChanged) {
 		w := r.workers[record.GetName()]
 		if w.Remote.Admission != record.GetAdmission() {
 			remote := wire.ToRemote(record)
-			w = Member{Name: record.GetName(), Status: MemberFailed, Tags: remote.WithTags(nil), Remote: remote}
+			w = Member{Name: record.GetName(), Status: placement.MemberFailed, Tags: remote.WithTags(nil), Remote: remote}
 		}
 		listed[w.Name] = true
 		actor.LifeOf(&w).Adopt(record)
 		if record.GetRemovedNs() != 0 {
-			w.Status = MemberLeft
+			w.Status = placement.MemberLeft
 		}
 		r.setWorker(w)
 	}
@@ -54,7 +55,7 @@ func (r *Roster) workersChanged(m WorkersChanged) {
 	for _, name := range slices.Sorted(maps.Keys(r.workers)) {
 		w := r.workers[name]
 		if !listed[name] {
-			w.Status = MemberLeft
+			w.Status = placement.MemberLeft
 			r.setWorker(w)
 			r.forgetWorker(name)
 		}
@@ -63,14 +64,14 @@ func (r *Roster) workersChanged(m WorkersChanged) {
 
 func (r *Roster) linkChanged(m LinkChanged) {
 	w, known := r.workers[m.Link.Worker]
-	if !known || w.Status == MemberLeft || w.Remote.Admission != m.Link.Admission ||
+	if !known || w.Status == placement.MemberLeft || w.Remote.Admission != m.Link.Admission ||
 		m.Link.Incarnation < w.Incarnation {
 		return
 	}
 	w.Incarnation = m.Link.Incarnation
-	w.Status = MemberFailed
+	w.Status = placement.MemberFailed
 	if m.Up {
-		w.Status, w.Tags = MemberAlive, w.Remote.WithTags(m.Tags)
+		w.Status, w.Tags = placement.MemberAlive, w.Remote.WithTags(m.Tags)
 		actor.LifeOf(&w).SetLink(m.Address, m.TrustEnds)
 	}
 	r.setWorker(w)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -17,7 +18,7 @@ func TestRosterFollowsARemoteWorker(t *testing.T) {
 		}
 	}
 	own := map[string]string{"SITE ": "munich", "server": "true", "gpu": "yes"}
-	is := func(status MemberStatus, admission uint64, tags string) string {
+	is := func(status placement.MemberStatus, admission uint64, tags string) string {
 		return fmt.Sprint(status, admission, " map[", tags, "]")
 	}
 	env := newTestRoster(true)
@@ -26,20 +27,20 @@ func TestRosterFollowsARemoteWorker(t *testing.T) {
 		want string // "": nothing is published
 	}{
 		{LinkChanged{Link: Link{"w1", 1, 9}, Up: true}, ""},
-		{record(1, 0), is(MemberFailed, 1, "site:berlin")},
-		{LinkChanged{Link: Link{"w1", 1, 9}, Up: true, Tags: own}, is(MemberAlive, 1, "gpu:yes site:berlin")},
+		{record(1, 0), is(placement.MemberFailed, 1, "site:berlin")},
+		{LinkChanged{Link: Link{"w1", 1, 9}, Up: true, Tags: own}, is(placement.MemberAlive, 1, "gpu:yes site:berlin")},
 		{record(1, 0), ""},
 		{LinkChanged{Link: Link{"w1", 1, 8}}, ""},
-		{record(1, 1), is(MemberLeft, 1, "gpu:yes site:berlin")},
+		{record(1, 1), is(placement.MemberLeft, 1, "gpu:yes site:berlin")},
 		{LinkChanged{Link: Link{"w1", 1, 10}, Up: true}, ""},
-		{record(2, 0), is(MemberFailed, 2, "site:berlin")},
+		{record(2, 0), is(placement.MemberFailed, 2, "site:berlin")},
 		{LinkChanged{Link: Link{"w1", 1, 11}, Up: true}, ""},
-		{LinkChanged{Link: Link{"w1", 2, 1}, Up: true}, is(MemberAlive, 2, "site:berlin")},
-		{MemberChanged{Member: Member{Name: "w1", Incarnation: 1}}, is(MemberAlive, 0, "")},
+		{LinkChanged{Link: Link{"w1", 2, 1}, Up: true}, is(placement.MemberAlive, 2, "site:berlin")},
+		{MemberChanged{Member: Member{Name: "w1", Incarnation: 1}}, is(placement.MemberAlive, 0, "")},
 		{LinkChanged{Link: Link{"w1", 2, 1}}, ""},
 		{MemberChanged{Member: Member{
-			Name: "w1", Incarnation: 1, Status: MemberLeft,
-		}}, is(MemberFailed, 2, "site:berlin")},
+			Name: "w1", Incarnation: 1, Status: placement.MemberLeft,
+		}}, is(placement.MemberFailed, 2, "site:berlin")},
 	} {
 		env.Give(step.msg)
 		got := ""
@@ -51,7 +52,7 @@ func TestRosterFollowsARemoteWorker(t *testing.T) {
 		}
 	}
 	env.Give(WorkersChanged{All: true})
-	if all := roster(env); len(all) != 2 || all[1].Status != MemberLeft {
+	if all := roster(env); len(all) != 2 || all[1].Status != placement.MemberLeft {
 		t.Errorf("after a snapshot without it: %v", all)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -26,7 +27,7 @@ func newTestRoster(server bool) *actortest.Env {
 	self := Member{
 		Name:        "m1",
 		Incarnation: 1,
-		Status:      MemberAlive,
+		Status:      placement.MemberAlive,
 		Server:      server,
 		Tags:        map[string]string{"role": "web"},
 	}
@@ -73,7 +74,7 @@ func TestRosterIgnoresStaleUpdates(t *testing.T) {
 	alive := func(incarnation uint64) Member {
 		return Member{Name: "m2", Incarnation: incarnation, Tags: map[string]string{"a": "b"}}
 	}
-	with := func(m Member, s MemberStatus) Member { m.Status = s; return m }
+	with := func(m Member, s placement.MemberStatus) Member { m.Status = s; return m }
 	for name, test := range map[string]struct {
 		news     []Member
 		want     Member
@@ -86,22 +87,22 @@ func TestRosterIgnoresStaleUpdates(t *testing.T) {
 			Member{Name: "m2", Incarnation: 5, Tags: map[string]string{}},
 			2,
 		},
-		"an older incarnation changes nothing":         {[]Member{alive(5), with(alive(4), MemberFailed)}, alive(5), 1},
+		"an older incarnation changes nothing":         {[]Member{alive(5), with(alive(4), placement.MemberFailed)}, alive(5), 1},
 		"a newer one replaces, its failure unreported": {[]Member{alive(5), alive(6)}, alive(6), 2},
 		"a newer one after left": {
-			[]Member{alive(5), with(alive(5), MemberLeft), alive(6)}, alive(6), 3,
+			[]Member{alive(5), with(alive(5), placement.MemberLeft), alive(6)}, alive(6), 3,
 		},
 		"suspicion is taken back": {
-			[]Member{alive(5), with(alive(5), MemberSuspect), alive(5)}, alive(5), 3,
+			[]Member{alive(5), with(alive(5), placement.MemberSuspect), alive(5)}, alive(5), 3,
 		},
 		"a failure is taken back, for networks heal": {
-			[]Member{alive(5), with(alive(5), MemberFailed), alive(5)}, alive(5), 3,
+			[]Member{alive(5), with(alive(5), placement.MemberFailed), alive(5)}, alive(5), 3,
 		},
 		"nothing follows left within an incarnation": {
-			[]Member{alive(5), with(alive(5), MemberLeft), alive(5)}, with(alive(5), MemberLeft), 2,
+			[]Member{alive(5), with(alive(5), placement.MemberLeft), alive(5)}, with(alive(5), placement.MemberLeft), 2,
 		},
 		"tags that the gossip forgot are remembered": {
-			[]Member{alive(5), {Name: "m2", Incarnation: 5, Status: MemberSuspect}}, with(alive(5), MemberSuspect), 2,
+			[]Member{alive(5), {Name: "m2", Incarnation: 5, Status: placement.MemberSuspect}}, with(alive(5), placement.MemberSuspect), 2,
 		},
 		"tags of another incarnation are not": {
 			[]Member{alive(5), {Name: "m2", Incarnation: 6}}, Member{Name: "m2", Incarnation: 6}, 2,
@@ -133,8 +134,8 @@ func TestRosterIgnoresStaleUpdates(t *testing.T) {
 	}
 	t.Run("of itself a member knows best", func(t *testing.T) {
 		env := newTestRoster(false)
-		env.Give(MemberChanged{Member: Member{Name: "m1", Incarnation: 9, Status: MemberFailed}})
-		if m := roster(env)[0]; m.Status != MemberAlive || m.Incarnation != 1 {
+		env.Give(MemberChanged{Member: Member{Name: "m1", Incarnation: 9, Status: placement.MemberFailed}})
+		if m := roster(env)[0]; m.Status != placement.MemberAlive || m.Incarnation != 1 {
 			t.Fatalf("believed %+v", m)
 		}
 	})
@@ -143,13 +144,13 @@ func TestRosterIgnoresStaleUpdates(t *testing.T) {
 		env.Taken()
 		env.Give(MemberChanged{
 			Member: Member{
-				Name: "m1", Incarnation: 1, Status: MemberFailed, Server: true, Tags: map[string]string{"role": "db"},
+				Name: "m1", Incarnation: 1, Status: placement.MemberFailed, Server: true, Tags: map[string]string{"role": "db"},
 			},
 		})
 		if reported := actortest.SentTo(env.Taken(), "", DispatcherName); len(reported) != 1 {
 			t.Errorf("the Dispatcher received %v", reported)
 		}
-		if m := roster(env)[0]; m.Status != MemberAlive || m.Tags["role"] != "db" {
+		if m := roster(env)[0]; m.Status != placement.MemberAlive || m.Tags["role"] != "db" {
 			t.Errorf("knows %+v", m)
 		}
 		env.Taken()
@@ -170,7 +171,7 @@ func TestRosterForgetsTheOrderOfIncarnations(t *testing.T) {
 			return Member{
 				Name:        rapid.SampledFrom([]string{"m2", "m3"}).Draw(t, "name"),
 				Incarnation: rapid.Uint64Range(1, 5).Draw(t, "incarnation"),
-				Status:      MemberStatus(rapid.IntRange(0, 3).Draw(t, "status")),
+				Status:      placement.MemberStatus(rapid.IntRange(0, 3).Draw(t, "status")),
 				Server:      rapid.Bool().Draw(t, "server"),
 			}
 		}), 1, 20).Draw(t, "news")
@@ -276,14 +277,14 @@ func TestAgentsAskServersInRotation(t *testing.T) {
 	if got := asked(5 * askEvery); len(got) != 0 {
 		t.Fatalf("asked %v, and knows the leader", got)
 	}
-	env.Give(MemberChanged{Member: Member{Name: "s1", Incarnation: 1, Server: true, Status: MemberFailed}})
+	env.Give(MemberChanged{Member: Member{Name: "s1", Incarnation: 1, Server: true, Status: placement.MemberFailed}})
 	got = asked(4 * askEvery)
 	slices.Sort(got)
 	if !slices.Equal(got, []string{"s0", "s0", "s2", "s2"}) {
 		t.Fatalf("with the leader failed it asked %v", got)
 	}
-	env.Give(MemberChanged{Member: Member{Name: "s0", Incarnation: 1, Server: true, Status: MemberFailed}})
-	env.Give(MemberChanged{Member: Member{Name: "s2", Incarnation: 1, Server: true, Status: MemberLeft}})
+	env.Give(MemberChanged{Member: Member{Name: "s0", Incarnation: 1, Server: true, Status: placement.MemberFailed}})
+	env.Give(MemberChanged{Member: Member{Name: "s2", Incarnation: 1, Server: true, Status: placement.MemberLeft}})
 	got = asked(2 * askEvery)
 	slices.Sort(got)
 	if !slices.Equal(got, []string{"s0", "s1"}) {

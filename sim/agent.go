@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/internal/message"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/netsim"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -166,7 +167,7 @@ func (l *modelAgent) gossipMember() actors.Member {
 	return actors.Member{
 		Name:        m.identity(),
 		Incarnation: l.incarnation,
-		Status:      actors.MemberAlive,
+		Status:      placement.MemberAlive,
 		Server:      m.server,
 		Tags:        m.gossipTags(),
 	}

@@ -11,6 +11,7 @@ import (
 	cmap "github.com/orcaman/concurrent-map"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/actors/hosting"
 	"github.com/orrery-scheduler/orrery/netsim"
 )
 
@@ -44,7 +45,7 @@ func newHost(l *modelAgent) *host {
 // spawn starts an actor.
 func (h *host) spawn(a actors.Named) {
 	w := h.agent.member.world
-	props := actors.Props(func() actors.Actor { return a.New(&env{agent: h.agent, actor: a.Name}) },
+	props := hosting.Props(func() actors.Actor { return a.New(&env{agent: h.agent, actor: a.Name}) },
 		actor.WithDispatcher(&w.runs),
 		actor.WithMailbox(func() actor.Mailbox {
 			box := &mailbox{

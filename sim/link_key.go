@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/lineage"
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -60,7 +59,7 @@ func (m *modelMachine) ownIncarnation(least uint64) uint64 {
 
 // enter adds the incarnation of an agent that starts.
 func (d *workerDir) enter(incarnation uint64) {
-	d.incarnations = append(d.incarnations[max(0, len(d.incarnations)-actors.MaxLineage+1):], incarnation)
+	d.incarnations = append(d.incarnations[max(0, len(d.incarnations)-lineage.MaxRemembered+1):], incarnation)
 }
 
 // origin returns what the agent says about its data directory.

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/netsim"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -81,19 +82,19 @@ func (ls *workerLinks) greeted(server string, _ uint64, g greeting) {
 	self.Tags = g.Tags
 	delete(ls.redial, server)
 	ls.agent.host.post(actors.RosterName, actors.MemberChanged{Member: self})
-	ls.report(l, actors.MemberAlive)
+	ls.report(l, placement.MemberAlive)
 }
 
 func (ls *workerLinks) closed(l *link) {
 	if l.incarnation != 0 {
-		ls.report(l, actors.MemberFailed)
+		ls.report(l, placement.MemberFailed)
 	}
 	delay := min(max(2*ls.redial[l.peer], minRedial), maxRedial)
 	ls.redial[l.peer] = delay
 	ls.agent.lane.after(netsim.Between(ls.agent.member.chance, delay/2, delay), func() { ls.dial(l.peer) })
 }
 
-func (ls *workerLinks) report(l *link, status actors.MemberStatus) {
+func (ls *workerLinks) report(l *link, status placement.MemberStatus) {
 	server := actors.Member{
 		Name:        l.peer,
 		Incarnation: l.incarnation,

@@ -7,6 +7,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/lineage"
 	"github.com/orrery-scheduler/orrery/netsim"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -106,22 +107,22 @@ func (m *modelMachine) Boot(done func(err string)) {
 		done(key + " is damaged on the disk")
 		return
 	}
-	var lineage []uint64
+	var remembered []uint64
 	for _, r := range m.disk.Records(incarnationKey) {
-		_ = json.Unmarshal(r.Value, &lineage) // written below, and checked by the disk
+		_ = json.Unmarshal(r.Value, &remembered) // written below, and checked by the disk
 	}
-	incarnation := max(uint64(m.member.wall().Unix()), slices.Max(append([]uint64{m.after}, lineage...))+1)
+	incarnation := max(uint64(m.member.wall().Unix()), slices.Max(append([]uint64{m.after}, remembered...))+1)
 	if m.member.remote != nil {
 		incarnation = m.ownIncarnation(incarnation)
 	}
 	if m.dir.moved {
-		lineage = nil
+		remembered = nil
 	}
-	lineage = append(lineage[max(0, len(lineage)-actors.MaxLineage+1):], incarnation)
-	value, _ := json.Marshal(lineage) // numbers cannot fail
+	remembered = append(remembered[max(0, len(remembered)-lineage.MaxRemembered+1):], incarnation)
+	value, _ := json.Marshal(remembered) // numbers cannot fail
 	m.disk.Write([]disk.Record{{Key: incarnationKey, Value: value}}, func(err string) {
 		m.incarnation = incarnation
-		m.lineage = lineage
+		m.lineage = remembered
 		done(err)
 	})
 }

@@ -42,10 +42,6 @@ func ShowsEvent(rights access.Rights, e *orrerypb.Event) bool {
 // nil.
 func AmbiguousEntries(scope *orrerypb.NamedRecord) []string { return auth.AmbiguousEntries(scope) }
 
-// DescribeLoginLeft returns the message that tells the admin of a scope that the named person is still logged in, and
-// how to end the access.
-func DescribeLoginLeft(who string) string { return auth.DescribeLoginLeft(who) }
-
 // Workers returns the remote worker with the given name or, for "", all remote workers ordered by name. Workers that
 // were removed are included.
 func (s *State) Workers(name string) (found []*orrerypb.WorkerRecord) {

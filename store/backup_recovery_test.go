@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/heavytest"
+	"github.com/orrery-scheduler/orrery/internal/restore"
 )
 
 func TestNothingSucceedsTwiceThroughRecoveries_heavy(t *testing.T) {
@@ -31,7 +32,7 @@ func (s *shop) recover() {
 	survivor.data.BackupOf = ""
 	survivor.MarkRecovered()
 	survivor.AdaptRecovered(Raised{
-		Index: 500, Term: 2, Floor: epoch.Add(s.now), SkipMissed: true, With: RestoreOptions{Archived: with.Archived},
+		Index: 500, Term: 2, Floor: epoch.Add(s.now), SkipMissed: true, With: restore.Options{Archived: with.Archived},
 	})
 	s.script = scripted(s.test)
 	must(s.state.Restore(bytes.NewReader(written(survivor, 1000))))

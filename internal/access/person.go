@@ -47,3 +47,10 @@ func UserNameOf(name string) string {
 }
 
 const accountMark = " (account "
+
+// DescribeLoginLeft explains to the admin of a scope that a person's login was not ended, and what to do.
+func DescribeLoginLeft(who string) string {
+	return who + " is still logged in, with a role in your scope: " +
+		"only an admin of the whole cluster (scope *) can end a login; " +
+		"ask one, or remove what gives the role from the scope"
+}

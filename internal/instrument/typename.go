@@ -14,15 +14,17 @@ var storePackage = regexp.MustCompile(`\b(?:defs|index|upgrade|leader|backup)\.`
 
 // renamed lists the types of the domain that are written under another name.
 var renamed = map[string]string{
-	"execution.ID":    "ExecutionID",
-	"schedule.Spec":   "ScheduleSpec",
-	"option.Set":      "OptionSet",
-	"option.Kind":     "OptionKind",
-	"option.Values":   "OptionValues",
-	"placement.Users": "ScopeUsers",
-	"pause.Holds":     "PauseHolds",
-	"pause.Plan":      "PausePlan",
-	"pause.Window":    "PauseWindow",
+	"execution.ID":    "orrery.ExecutionID",
+	"schedule.Spec":   "orrery.ScheduleSpec",
+	"option.Set":      "orrery.OptionSet",
+	"option.Kind":     "orrery.OptionKind",
+	"option.Values":   "orrery.OptionValues",
+	"placement.Users": "orrery.ScopeUsers",
+	"pause.Holds":     "orrery.PauseHolds",
+	"pause.Plan":      "orrery.PausePlan",
+	"pause.Window":    "orrery.PauseWindow",
+
+	"placement.MemberStatus": "actors.MemberStatus",
 }
 
 // actorType matches a type of a package below actors/internal that declares messages.
@@ -72,7 +74,7 @@ func PublicName(printed string) string {
 			return "store.Restore" + own
 		}
 		if public, ok := renamed[name]; ok {
-			return "orrery." + public
+			return public
 		}
 		return "orrery" + name[strings.IndexByte(name, '.'):]
 	})

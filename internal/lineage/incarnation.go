@@ -6,6 +6,10 @@ import "hash/crc32"
 // accepts incarnations below 1<<40, which lasts for eight years of a restart each second.
 const series = 4093
 
+// MaxRemembered is how many incarnations a member remembers. If the member has lost an attempt of an older
+// incarnation, that attempt is treated as another machine's, which only delays its retry.
+const MaxRemembered = 32
+
 // Incarnation returns the first incarnation from least on that a remote worker may use in a home.
 //
 // The leader tells machines apart by their incarnations alone. If a worker and its copy had one in common, as they

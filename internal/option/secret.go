@@ -34,6 +34,9 @@ var (
 	secretWholeNear = regexp.MustCompile(`(?i)(?:^|[^a-z0-9-])secret://`)
 )
 
+// MaxSecret is the maximum length of a secret in bytes: more than any key or certificate with its chain.
+const MaxSecret = 64 << 10
+
 // CheckSecretName checks the name of a secret. The error has code Invalid.
 func CheckSecretName(name string) error {
 	if !isSecretName.MatchString(name) {

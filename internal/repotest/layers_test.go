@@ -40,6 +40,8 @@ var walls = []struct {
 	why  string
 }{
 	{"cmd/orrery", []string{"sim", "netsim"}, "the agent carries no simulator"},
+	{"cmd/internal/api", []string{"store", "actors"}, "every command of the command line links it"},
+	{"actors", []string{"github.com/asynkron"}, "only the hosts need protoactor, through actors/hosting"},
 }
 
 // closed lists the packages that import only the standard library, and the packages given here.

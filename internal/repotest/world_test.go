@@ -24,7 +24,7 @@ var exceptions = map[string][]string{
 	"internal/option": {"net/url"}, // the same
 	// The zone database is part of the binary; the memo of a pure function.
 	"internal/schedule/zone.go": {"embed", "sync"},
-	"actors/props.go":           {"github.com/asynkron/protoactor-go/actor"}, // where actors become protoactor's
+	"actors/hosting":            {"github.com/asynkron/protoactor-go/actor"}, // where actors become protoactor's
 	// The page's script and style are part of the binary.
 	"sim/report/assets.go":   {"embed"},
 	"scenarios/scenarios.go": {"embed"}, // and so are the scenarios

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/netsim"
 )
 
@@ -175,10 +176,10 @@ func (n *Node) Leave() {
 		return
 	}
 	own := n.self().update
-	own.Status = actors.MemberLeft
+	own.Status = placement.MemberLeft
 	own.version++
 	n.apply(own)
-	for _, name := range n.sample(n.others(actors.MemberAlive), fanout) {
+	for _, name := range n.sample(n.others(placement.MemberAlive), fanout) {
 		n.sync(name, all)
 	}
 	n.gone = true
@@ -208,7 +209,7 @@ func (n *Node) ReceiveOfNamesake(from string, bytes []byte) {
 // under its name.
 func (n *Node) NameIsFree(name string) bool {
 	p, ok := n.peers[name]
-	return ok && p.Status >= actors.MemberFailed
+	return ok && p.Status >= placement.MemberFailed
 }
 
 // answer responds to a packet.
@@ -228,7 +229,7 @@ func (n *Node) answer(from string, p packet) {
 }
 
 // others lists the other members with a status, by name.
-func (n *Node) others(status actors.MemberStatus) []string {
+func (n *Node) others(status placement.MemberStatus) []string {
 	var list []string
 	for _, name := range n.names {
 		if name != n.config.Self && n.peers[name].Status == status {

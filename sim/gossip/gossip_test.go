@@ -8,8 +8,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery/actors"
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/netsim/worldtest"
 )
@@ -171,7 +171,7 @@ func TestPauseAndResume(t *testing.T) {
 		w.members[1].Paused = true
 		w.Pass(time.Minute)
 		for _, m := range w.members {
-			if m.name != "m2" && m.roster["m2"].Status != actors.MemberFailed {
+			if m.name != "m2" && m.roster["m2"].Status != placement.MemberFailed {
 				t.Fatalf("seed %d: %s does not call a paused member failed", w.seed, m.name)
 			}
 		}
@@ -188,7 +188,7 @@ func TestLeave(t *testing.T) {
 			before := w.members[2].node.Members()
 			w.Pass(2 * time.Minute)
 			for _, m := range w.members {
-				if got := m.node.peers["m3"].Status; got != actors.MemberLeft {
+				if got := m.node.peers["m3"].Status; got != placement.MemberLeft {
 					t.Fatalf("seed %d: %s gives the member that left status %d", w.seed, m.name, got)
 				}
 				if m.failed["m3"] > 0 {
@@ -351,8 +351,8 @@ func TestToleratesNoise(t *testing.T) {
 			w.Pass(time.Second)
 			looks++
 			for _, m := range w.members {
-				suspects += len(m.node.others(actors.MemberSuspect))
-				wrong += len(m.node.others(actors.MemberFailed))
+				suspects += len(m.node.others(placement.MemberSuspect))
+				wrong += len(m.node.others(placement.MemberFailed))
 			}
 		}
 	})

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // kind is the purpose of a packet.
@@ -153,10 +153,10 @@ func (r *reader) update() update {
 	s.Incarnation = r.uvarint()
 	s.version = r.uvarint()
 	status, server := r.byte(), r.byte()
-	if s.Name == "" || s.version < 1 || s.version > maxVersion || status > byte(actors.MemberLeft) || server > 1 {
+	if s.Name == "" || s.version < 1 || s.version > maxVersion || status > byte(placement.MemberLeft) || server > 1 {
 		r.fail()
 	}
-	s.Status = actors.MemberStatus(status)
+	s.Status = placement.MemberStatus(status)
 	s.Server = server == 1
 	s.Tags = noTags
 	count := r.uvarint()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/netsim"
 )
 
@@ -22,7 +23,7 @@ func samples() map[string]packet {
 		Member: actors.Member{
 			Name:        "m2",
 			Incarnation: 7,
-			Status:      actors.MemberLeft,
+			Status:      placement.MemberLeft,
 			Tags:        map[string]string{"role": "db", "": "x"},
 		},
 		version: maxVersion,
@@ -65,7 +66,7 @@ func TestInvalidPackets_golden(t *testing.T) {
 		"an endless number":       append([]byte{format, byte(ping)}, bytes.Repeat([]byte{0xff}, 11)...),
 		"a target that ends":      {format, byte(ping), 0, 5, 'm'},
 		"a member without name":   member(func(n *update) { n.Name = "" }),
-		"a status beyond left":    member(func(n *update) { n.Status = actors.MemberLeft + 1 }),
+		"a status beyond left":    member(func(n *update) { n.Status = placement.MemberLeft + 1 }),
 		"a member that said none": member(func(n *update) { n.version = 0 }),
 		"a version out of bounds": member(func(n *update) { n.version = maxVersion + 1 }),
 		"neither server nor not":  append(append(bytes.Clone(plain[:server]), 2), 0),
@@ -103,7 +104,7 @@ func FuzzDecode(f *testing.F) {
 		n.Start()
 		n.Receive("m2", b)
 		n.Receive("m2", b)
-		if self := n.self(); self.Status != actors.MemberAlive || self.Incarnation != 7 {
+		if self := n.self(); self.Status != placement.MemberAlive || self.Incarnation != 7 {
 			t.Fatalf("the node takes itself for %+v", self.update)
 		}
 		p, err := decode(b)
@@ -209,8 +210,8 @@ func TestOversizedUpdateIsSentAlone(t *testing.T) {
 // TestSuspectIsNotified checks that a suspicion comes first in every packet to the suspect, long after the rumor has
 // expired.
 func TestSuspectIsNotified(t *testing.T) {
-	for status, want := range map[actors.MemberStatus]bool{
-		actors.MemberAlive: false, actors.MemberSuspect: true, actors.MemberFailed: true, actors.MemberLeft: false,
+	for status, want := range map[placement.MemberStatus]bool{
+		placement.MemberAlive: false, placement.MemberSuspect: true, placement.MemberFailed: true, placement.MemberLeft: false,
 	} {
 		out := &collector{}
 		n := New(out, netsim.Stream(1, "doubt"), Config{Self: "self", Incarnation: 1})
@@ -227,13 +228,13 @@ func TestSuspectIsNotified(t *testing.T) {
 
 // TestSupersedes checks the order of updates.
 func TestSupersedes(t *testing.T) {
-	of := func(incarnation, version uint64, status actors.MemberStatus) update {
+	of := func(incarnation, version uint64, status placement.MemberStatus) update {
 		return update{Member: actors.Member{Name: "m", Incarnation: incarnation, Status: status}, version: version}
 	}
 	order := []update{
-		of(1, 1, actors.MemberAlive), of(1, 1, actors.MemberSuspect), of(1, 1, actors.MemberFailed),
-		of(1, 2, actors.MemberAlive), of(1, 2, actors.MemberFailed), of(1, 3, actors.MemberLeft),
-		of(2, 1, actors.MemberAlive), of(2, 1, actors.MemberSuspect), of(3, 1, actors.MemberAlive),
+		of(1, 1, placement.MemberAlive), of(1, 1, placement.MemberSuspect), of(1, 1, placement.MemberFailed),
+		of(1, 2, placement.MemberAlive), of(1, 2, placement.MemberFailed), of(1, 3, placement.MemberLeft),
+		of(2, 1, placement.MemberAlive), of(2, 1, placement.MemberSuspect), of(3, 1, placement.MemberAlive),
 	}
 	for i, a := range order {
 		for j, b := range order {
@@ -247,10 +248,10 @@ func TestSupersedes(t *testing.T) {
 // TestMerge checks the transitions of apply. Each row has the known state, the received update and the resulting
 // state, as status and version.
 func TestMerge(t *testing.T) {
-	const alive, suspect, failed, left = actors.MemberAlive, actors.MemberSuspect, actors.MemberFailed, actors.MemberLeft
+	const alive, suspect, failed, left = placement.MemberAlive, placement.MemberSuspect, placement.MemberFailed, placement.MemberLeft
 	type word struct {
 		incarnation, version uint64
-		status               actors.MemberStatus
+		status               placement.MemberStatus
 	}
 	tests := map[string]struct {
 		of           string

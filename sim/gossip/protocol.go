@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/netsim"
 )
 
@@ -43,11 +44,11 @@ func (n *Node) next() (string, bool) {
 		for len(n.round) > 0 {
 			name := n.round[0]
 			n.round = n.round[1:]
-			if p := n.peers[name]; p.Status <= actors.MemberSuspect {
+			if p := n.peers[name]; p.Status <= placement.MemberSuspect {
 				return name, true
 			}
 		}
-		n.round = n.sample(slices.Concat(n.others(actors.MemberAlive), n.others(actors.MemberSuspect)), len(n.peers))
+		n.round = n.sample(slices.Concat(n.others(placement.MemberAlive), n.others(placement.MemberSuspect)), len(n.peers))
 	}
 	return "", false
 }
@@ -62,7 +63,7 @@ func (n *Node) enroll(name string) {
 
 // pingIndirectly asks some other members to ping one that has not answered.
 func (n *Node) pingIndirectly(seq uint64, p *pendingPing) {
-	others := slices.DeleteFunc(n.others(actors.MemberAlive), func(name string) bool { return name == p.target })
+	others := slices.DeleteFunc(n.others(placement.MemberAlive), func(name string) bool { return name == p.target })
 	for _, name := range n.sample(others, fanout) {
 		n.send(name, packet{kind: pingReq, seq: seq, target: p.target})
 	}
@@ -73,8 +74,8 @@ func (n *Node) pingIndirectly(seq uint64, p *pendingPing) {
 func (n *Node) suspect(seq uint64, p *pendingPing) {
 	delete(n.pinging, seq)
 	known := n.peers[p.target].update
-	if known.Status == actors.MemberAlive {
-		known.Status = actors.MemberSuspect
+	if known.Status == placement.MemberAlive {
+		known.Status = placement.MemberSuspect
 		n.apply(known)
 		n.send(p.target, packet{kind: ping, seq: seq})
 	}
@@ -146,8 +147,8 @@ func (n *Node) merge(s update, in kind) {
 	if ok && !s.supersedes(known.update) {
 		return
 	}
-	if ok && known.Status == actors.MemberAlive && s.Status == actors.MemberFailed && in >= pushPull {
-		s.Status = actors.MemberSuspect
+	if ok && known.Status == placement.MemberAlive && s.Status == placement.MemberFailed && in >= pushPull {
+		s.Status = placement.MemberSuspect
 	}
 	n.apply(s)
 }
@@ -179,9 +180,9 @@ func (n *Node) apply(s update) {
 	p.stopSuspicion = func() {}
 	n.spread(s.Name)
 	switch s.Status {
-	case actors.MemberSuspect:
+	case placement.MemberSuspect:
 		n.startSuspicion(p)
-	case actors.MemberAlive:
+	case placement.MemberAlive:
 		n.enroll(s.Name)
 	}
 	if (ok && !previous.sameMember(s)) || (!ok && s.Name != n.config.Self) {
@@ -200,7 +201,7 @@ func (n *Node) startSuspicion(p *peer) {
 	timeout := max(n.config.Suspicion, n.config.Suspicion*time.Duration(bits.Len(uint(len(n.peers))))/3)
 	p.stopSuspicion = n.after(timeout, func() {
 		failed := p.update
-		failed.Status = actors.MemberFailed
+		failed.Status = placement.MemberFailed
 		n.apply(failed)
 	})
 }
@@ -252,7 +253,7 @@ func (n *Node) spread(name string) {
 // piggyback appends as many updates as fit to a packet: first the one about the receiver, if it should refute that,
 // then those sent least often.
 func (n *Node) piggyback(packet []byte, to string) []byte {
-	if p, ok := n.peers[to]; ok && (p.Status == actors.MemberSuspect || p.Status == actors.MemberFailed) {
+	if p, ok := n.peers[to]; ok && (p.Status == placement.MemberSuspect || p.Status == placement.MemberFailed) {
 		packet = append(packet, p.encoded...)
 	}
 	slices.SortStableFunc(n.rumors, func(a, b rumor) int { return b.left - a.left })
@@ -292,7 +293,7 @@ func (n *Node) join() {
 // time, up to SyncEvery. New nodes know the least, so they start often.
 func (n *Node) syncNext(d time.Duration) {
 	n.after(n.jitter(d), func() {
-		for _, name := range n.sample(n.others(actors.MemberAlive), 1) {
+		for _, name := range n.sample(n.others(placement.MemberAlive), 1) {
 			n.sync(name, pushPull)
 		}
 		n.syncNext(min(2*d, n.config.SyncEvery))
@@ -309,7 +310,7 @@ func (n *Node) reconnect() {
 	for tries := fanout; tries > 0 && len(n.lost) > 0; {
 		name := n.lost[0]
 		n.lost = n.lost[1:]
-		if p, ok := n.peers[name]; !ok || p.Status == actors.MemberFailed {
+		if p, ok := n.peers[name]; !ok || p.Status == placement.MemberFailed {
 			n.sync(name, pushPull)
 			tries--
 		}
@@ -318,7 +319,7 @@ func (n *Node) reconnect() {
 
 // lostMembers returns the lost members in random order.
 func (n *Node) lostMembers() []string {
-	lost := n.others(actors.MemberFailed)
+	lost := n.others(placement.MemberFailed)
 	for _, name := range n.config.Join {
 		if n.peers[name] == nil && !slices.Contains(lost, name) {
 			lost = append(lost, name)

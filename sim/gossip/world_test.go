@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/netsim/worldtest"
 )
@@ -128,9 +129,9 @@ func (m *member) wrongOf(other *member) string {
 		return "unheard of"
 	case got.Status != known.Status || got.Incarnation != known.Incarnation || !maps.Equal(got.Tags, known.Tags):
 		return fmt.Sprintf("%v and reported %v", known.Member, got)
-	case other.left && got.Status != actors.MemberLeft && got.Status != actors.MemberFailed,
-		!other.left && other.Life == 0 && got.Status != actors.MemberFailed && got.Status != actors.MemberLeft,
-		!other.left && other.Life > 0 && got.Status != actors.MemberAlive:
+	case other.left && got.Status != placement.MemberLeft && got.Status != placement.MemberFailed,
+		!other.left && other.Life == 0 && got.Status != placement.MemberFailed && got.Status != placement.MemberLeft,
+		!other.left && other.Life > 0 && got.Status != placement.MemberAlive:
 		return fmt.Sprintf("%v", got)
 	case other.Life > 0 && !other.left &&
 		(got.Incarnation != uint64(other.Lives) || !maps.Equal(got.Tags, other.tags) || !got.Server):
@@ -186,7 +187,7 @@ func (h host) Changed(c actors.Member) {
 	if h.m.w.keep {
 		h.m.w.log = append(h.m.w.log, fmt.Sprintf("%v %s: %v", h.m.w.Now, h.m.name, c))
 	}
-	if c.Status == actors.MemberFailed {
+	if c.Status == placement.MemberFailed {
 		h.m.failed[c.Name]++
 	}
 	h.m.roster[c.Name] = c
@@ -200,7 +201,7 @@ func (w *world) calls() string {
 			continue
 		}
 		for _, name := range slices.Sorted(maps.Keys(m.roster)) {
-			if m.roster[name].Status == actors.MemberFailed {
+			if m.roster[name].Status == placement.MemberFailed {
 				b = append(b, m.name+":"+name)
 			}
 		}

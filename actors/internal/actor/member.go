@@ -8,22 +8,11 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// MemberStatus is the status of a member according to gossip.
-type MemberStatus uint8
-
-// The statuses of a member, from the most present to the least.
-const (
-	MemberAlive MemberStatus = iota
-	MemberSuspect
-	MemberFailed
-	MemberLeft
-)
-
 // Member is what the Roster knows of a member.
 type Member struct {
 	Name        string
 	Incarnation uint64
-	Status      MemberStatus
+	Status      placement.MemberStatus
 	Server      bool
 	Tags        map[string]string // must not be modified
 	Remote      placement.Remote

@@ -7,6 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -86,7 +87,7 @@ func TestAnOrphanThatWaitsNeedsAPerson(t *testing.T) {
 		if grants[len(grants)-1].GetFenceFloor() <= run.GetAttempt().GetFence() {
 			t.Error("the new machine must remember every fence while the orphan is open")
 		}
-		k.roster[0].Status = actors.MemberLeft
+		k.roster[0].Status = placement.MemberLeft
 		k.Give(actors.MemberChanged{Member: k.roster[0]})
 		k.passing(time.Minute)
 		k.wantLost(id, "")
@@ -116,7 +117,7 @@ func TestAnOrphanUsesNoSlotAndCanBeFound(t *testing.T) {
 
 // deletes tells the leader that a person has deleted m1, which is silent.
 func (k *harness) deletes() {
-	k.Give(actors.MemberChanged{Member: actors.Member{Name: "m1", Status: actors.MemberLeft}})
+	k.Give(actors.MemberChanged{Member: actors.Member{Name: "m1", Status: placement.MemberLeft}})
 	k.passing(40 * time.Second)
 }
 

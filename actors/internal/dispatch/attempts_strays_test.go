@@ -7,6 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -84,11 +85,11 @@ func TestAMemberThatReturnsDuringItsLossIsHeard(t *testing.T) {
 			k.starts("m1", run)
 			k.held = true
 			if isDeleted {
-				k.listed("m1").Status = actors.MemberLeft
-				k.Give(actors.MemberChanged{Member: actors.Member{Name: "m1", Status: actors.MemberLeft}})
+				k.listed("m1").Status = placement.MemberLeft
+				k.Give(actors.MemberChanged{Member: actors.Member{Name: "m1", Status: placement.MemberLeft}})
 			}
 			k.passing(40 * time.Second)
-			k.listed("m1").Status = actors.MemberAlive
+			k.listed("m1").Status = placement.MemberAlive
 			k.Give(actors.MemberChanged{Member: *k.listed("m1")})
 			k.open("m1", &orrerypb.HeldAttempt{Attempt: run.Attempt})
 			k.held = false

@@ -13,7 +13,7 @@ import (
 )
 
 // setWorker changes what the Roster says about the first remote worker.
-func (k *harness) setWorker(status actors.MemberStatus, life actor.WorkerLife) {
+func (k *harness) setWorker(status placement.MemberStatus, life actor.WorkerLife) {
 	k.roster[1].Status = status
 	*actor.LifeOf(&k.roster[1]) = life
 	k.Give(actors.MemberChanged{Member: k.roster[1]})
@@ -43,17 +43,17 @@ func TestTheLeaderRecordsAnAbsenceOnce(t *testing.T) {
 	var life actor.WorkerLife
 	life.SetLink("192.0.2.7", time.Time{})
 	began := wire.Nanos(k.Wall)
-	k.setWorker(actors.MemberFailed, life)
+	k.setWorker(placement.MemberFailed, life)
 	seen := k.seenAfter(3 * time.Second)
 	if seen.GetAwaySinceNs() != began || seen.GetAddress() != "192.0.2.7" {
 		t.Fatalf("proposed %v, want an absence since %d", seen, began)
 	}
 	life.Adopt(&orrerypb.WorkerRecord{AwaySinceNs: began, Address: "192.0.2.7"})
-	k.setWorker(actors.MemberFailed, life)
+	k.setWorker(placement.MemberFailed, life)
 	if again := k.seenAfter(time.Minute); again != nil {
 		t.Errorf("proposed %v, which the state has", again)
 	}
-	k.setWorker(actors.MemberAlive, life)
+	k.setWorker(placement.MemberAlive, life)
 	if back := k.seenAfter(time.Second); back == nil || back.AwaySinceNs != 0 {
 		t.Errorf("after its return: %v", back)
 	}
@@ -76,7 +76,7 @@ func TestAWorkerIsForgottenOnlyWhenAwayAndIdle(t *testing.T) {
 				k.trigger()
 				k.theRun("w1")
 			}
-			k.setWorker(actors.MemberFailed, lifeOf(&orrerypb.WorkerRecord{ForgetAfterNs: int64(10 * time.Second)}))
+			k.setWorker(placement.MemberFailed, lifeOf(&orrerypb.WorkerRecord{ForgetAfterNs: int64(10 * time.Second)}))
 			if k.seenAfter(c.stays).GetForget() {
 				t.Errorf("it was forgotten within %v", c.stays)
 			}
@@ -91,7 +91,7 @@ func TestANewLeaderGivesAnOverdueWorkerTimeToReturn(t *testing.T) {
 	k := remoteHarness(t, job.Job{}, "w1")
 	yesterday := wire.Nanos(k.Wall.Add(-24 * time.Hour))
 	k.setWorker(
-		actors.MemberFailed, lifeOf(&orrerypb.WorkerRecord{AwaySinceNs: yesterday, ForgetAfterNs: int64(time.Hour)}),
+		placement.MemberFailed, lifeOf(&orrerypb.WorkerRecord{AwaySinceNs: yesterday, ForgetAfterNs: int64(time.Hour)}),
 	)
 	k.term++
 	k.lead()
@@ -106,13 +106,13 @@ func TestANewLeaderGivesAnOverdueWorkerTimeToReturn(t *testing.T) {
 
 func TestADrainInTheStateNeedsNoHelpFromTheWorker(t *testing.T) {
 	k := remoteHarness(t, job.Job{Tags: inBerlin}, "w1")
-	k.setWorker(actors.MemberAlive, lifeOf(&orrerypb.WorkerRecord{Drained: true}))
+	k.setWorker(placement.MemberAlive, lifeOf(&orrerypb.WorkerRecord{Drained: true}))
 	k.trigger()
 	k.passing(3*time.Second, "m1", "w1")
 	if k.runs("w1") != nil {
 		t.Fatalf("w1 was sent %v", k.runs("w1"))
 	}
-	k.setWorker(actors.MemberAlive, actor.WorkerLife{})
+	k.setWorker(placement.MemberAlive, actor.WorkerLife{})
 	k.passing(time.Second, "m1", "w1")
 	if k.runs("w1") == nil {
 		t.Error("the run still waits")
@@ -121,18 +121,18 @@ func TestADrainInTheStateNeedsNoHelpFromTheWorker(t *testing.T) {
 
 func TestARunOnAllWaitsForTheWorkersThatReturnFromAnOutage(t *testing.T) {
 	k := remoteHarness(t, job.Job{Tags: inBerlin, Targets: placement.TargetsAll}, "w1", "w2", "w3")
-	link := func(status actors.MemberStatus, names ...string) {
+	link := func(status placement.MemberStatus, names ...string) {
 		for _, name := range names {
 			k.listed(name).Status = status
 			k.Give(actors.MemberChanged{Member: *k.listed(name)})
 		}
 	}
-	link(actors.MemberFailed, "w1", "w2", "w3")
+	link(placement.MemberFailed, "w1", "w2", "w3")
 	k.passing(20*time.Second, "m1")
 	id := k.trigger()
-	link(actors.MemberAlive, "w1")
+	link(placement.MemberAlive, "w1")
 	k.passing(3*time.Second, "m1", "w1")
-	link(actors.MemberAlive, "w2")
+	link(placement.MemberAlive, "w2")
 	k.passing(3*time.Second, "m1", "w1", "w2")
 	if x := k.execution(id); len(x.Slots) != 2 || x.AbsentCount != 1 {
 		t.Errorf("it runs on %v, and has left out %v", x.Slots, x.Absent)

@@ -32,7 +32,7 @@ func TestNothingRemainsOfAWorkerThatIsRemovedWhileAway(t *testing.T) {
 		t.Fatal("its boot was not recorded")
 	}
 	k.TakenEvents()
-	k.listed("w1").Status = actors.MemberLeft
+	k.listed("w1").Status = placement.MemberLeft
 	k.Give(actors.MemberChanged{Member: *k.listed("w1")})
 	k.passing(5*time.Second, "m1")
 	if _, _, noted := k.state.NewStarts(nil); slices.Contains(noted, "w1") || k.member("w1") != nil {
@@ -53,7 +53,7 @@ func TestAForgottenMemberHasNotLeft(t *testing.T) {
 	k.starts("busy", k.theRun("busy"))
 	for _, name := range []string{"busy", "idle"} {
 		k.Give(actors.MemberChanged{Member: actors.Member{
-			Name: name, Incarnation: k.incarnationOf("busy"), Status: actors.MemberFailed,
+			Name: name, Incarnation: k.incarnationOf("busy"), Status: placement.MemberFailed,
 		}})
 		k.Give(message.MemberForgotten{Name: name})
 	}

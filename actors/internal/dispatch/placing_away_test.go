@@ -25,13 +25,13 @@ func TestARunOnAllMembersNamesThoseThatItLeavesOut(t *testing.T) {
 		},
 	} {
 		k := remoteHarness(t, job, "present", "away", "removed", "foreign")
-		k.listed("removed").Status = actors.MemberLeft
+		k.listed("removed").Status = placement.MemberLeft
 		k.listed("foreign").Remote.Scope = "shop"
 		k.Give(actors.MemberChanged{Member: *k.listed("removed")})
 		k.Give(actors.MemberChanged{Member: *k.listed("foreign")})
 		for _, member := range []string{"failed", "deleted"} {
 			k.Give(actors.MemberChanged{Member: actors.Member{
-				Name: member, Incarnation: 1, Status: actors.MemberFailed, Tags: inBerlin,
+				Name: member, Incarnation: 1, Status: placement.MemberFailed, Tags: inBerlin,
 			}})
 		}
 		k.Give(message.MemberForgotten{Name: "deleted"})

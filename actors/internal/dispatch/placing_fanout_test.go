@@ -267,8 +267,8 @@ func TestARollNamesTheMembersThatAreAway(t *testing.T) {
 	for _, uses := range []amounts{nil, {"db": 1}} {
 		k := resourceHarness(t, amounts{"db": 1}, "m1", "silent", "left", "drains")
 		k.passing(10*time.Second, "m1", "drains")
-		k.Give(actors.MemberChanged{Member: actors.Member{Name: "left", Incarnation: 1, Status: actors.MemberLeft}})
-		k.Give(actors.MemberChanged{Member: actors.Member{Name: "failed", Incarnation: 1, Status: actors.MemberFailed}})
+		k.Give(actors.MemberChanged{Member: actors.Member{Name: "left", Incarnation: 1, Status: placement.MemberLeft}})
+		k.Give(actors.MemberChanged{Member: actors.Member{Name: "failed", Incarnation: 1, Status: placement.MemberFailed}})
 		k.Give(actors.MemberChanged{Member: actors.Member{
 			Name: "server", Incarnation: 1, Tags: map[string]string{"server": "true"},
 		}})

@@ -227,7 +227,7 @@ func TestARetryOnTheSameMemberDoesNotWaitForOneThatFailed(t *testing.T) {
 	k.passing(40*time.Second, "m2")
 	k.elapsed(id, 0, 1)
 	k.wantSlot(id, 0, execution.StateBackoff, 1, "m1")
-	k.Give(actors.MemberChanged{Member: actors.Member{Name: "m1", Incarnation: 1, Status: actors.MemberFailed}})
+	k.Give(actors.MemberChanged{Member: actors.Member{Name: "m1", Incarnation: 1, Status: placement.MemberFailed}})
 	k.passing(time.Second, "m2")
 	k.wantSlot(id, 0, execution.StateRunning, 2, "m2")
 }

@@ -111,7 +111,7 @@ func TestTheClaimsOfARemoteWorkerAreBounded(t *testing.T) {
 func TestARemovedWorkerIsSentNothing(t *testing.T) {
 	k := remoteHarness(t, job.Job{Tags: inBerlin, OnLost: job.OnLostWait}, "w1")
 	id := k.trigger()
-	k.listed("w1").Status = actors.MemberLeft
+	k.listed("w1").Status = placement.MemberLeft
 	k.Give(actors.MemberChanged{Member: *k.listed("w1")})
 	k.forget()
 	k.trigger()

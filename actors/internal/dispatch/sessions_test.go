@@ -63,14 +63,14 @@ func TestALeaderAnnouncesItselfToNewMembers(t *testing.T) {
 		update   actors.Member
 		reported int
 	}{
-		"a new one":             {actors.Member{Name: "m9", Incarnation: 1, Status: actors.MemberAlive}, 1},
-		"a new one that failed": {actors.Member{Name: "m8", Incarnation: 1, Status: actors.MemberFailed}, 0},
-		"one in its session":    {actors.Member{Name: "m1", Incarnation: 1, Status: actors.MemberAlive}, 0},
+		"a new one":             {actors.Member{Name: "m9", Incarnation: 1, Status: placement.MemberAlive}, 1},
+		"a new one that failed": {actors.Member{Name: "m8", Incarnation: 1, Status: placement.MemberFailed}, 0},
+		"one in its session":    {actors.Member{Name: "m1", Incarnation: 1, Status: placement.MemberAlive}, 0},
 		"a new incarnation": {
-			actors.Member{Name: "m1", Incarnation: 1 << 40, Status: actors.MemberAlive}, 1,
+			actors.Member{Name: "m1", Incarnation: 1 << 40, Status: placement.MemberAlive}, 1,
 		},
 		"a new incarnation that has left": {
-			actors.Member{Name: "m1", Incarnation: 1 << 40, Status: actors.MemberLeft}, 0,
+			actors.Member{Name: "m1", Incarnation: 1 << 40, Status: placement.MemberLeft}, 0,
 		},
 	} {
 		k.forget()
@@ -235,7 +235,7 @@ func TestOnLostWaitEndsWhenTheMemberLeaves(t *testing.T) {
 	k.starts("m1", k.theRun("m1"))
 	k.passing(time.Minute)
 	k.wantLost(id, "")
-	k.Give(actors.MemberChanged{Member: actors.Member{Name: "m1", Incarnation: 1, Status: actors.MemberLeft}})
+	k.Give(actors.MemberChanged{Member: actors.Member{Name: "m1", Incarnation: 1, Status: placement.MemberLeft}})
 	k.passing(time.Second)
 	k.wantLost(id, execution.ReasonShutdown)
 }
@@ -337,7 +337,7 @@ func TestNothingIsPlacedOnAMemberWithoutASession(t *testing.T) {
 		},
 		"it left": func(k *harness) {
 			k.open("m1")
-			k.Give(actors.MemberChanged{Member: actors.Member{Name: "m1", Incarnation: 1, Status: actors.MemberLeft}})
+			k.Give(actors.MemberChanged{Member: actors.Member{Name: "m1", Incarnation: 1, Status: placement.MemberLeft}})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -357,7 +357,7 @@ func TestNothingIsPlacedOnAMemberWithoutASession(t *testing.T) {
 
 func TestTheGossipMayCallALivingMemberFailed(t *testing.T) {
 	k := harnessWithSessions(t, job.Job{}, "m1")
-	k.Give(actors.MemberChanged{Member: actors.Member{Name: "m1", Incarnation: 1, Status: actors.MemberFailed}})
+	k.Give(actors.MemberChanged{Member: actors.Member{Name: "m1", Incarnation: 1, Status: placement.MemberFailed}})
 	k.wantSlot(k.trigger(), 0, execution.StateRunning, 1, "m1")
 }
 
@@ -378,7 +378,7 @@ func TestANewLeaderCollectsSessionsForOneHeartbeat(t *testing.T) {
 
 func TestWhenAllMembersHaveASessionNothingIsWaitedFor(t *testing.T) {
 	k := newHarness(t, "m1", "m2", "m3")
-	k.roster[2].Status = actors.MemberFailed
+	k.roster[2].Status = placement.MemberFailed
 	k.put(job.Job{})
 	id := k.trigger()
 	k.lead()
@@ -724,7 +724,7 @@ func TestNoJobRunsForAStartWhileTheScheduleIsPaused(t *testing.T) {
 
 func TestAMemberThatLeavesIsForgottenWithItsStart(t *testing.T) {
 	k := harnessWithBootJob(t)
-	k.Give(actors.MemberChanged{Member: actors.Member{Name: "m1", Incarnation: 1, Status: actors.MemberLeft}})
+	k.Give(actors.MemberChanged{Member: actors.Member{Name: "m1", Incarnation: 1, Status: placement.MemberLeft}})
 	k.passing(2*time.Second, "m2")
 	if _, _, noted := k.state.NewStarts(nil); !slices.Equal(noted, []string{"m2"}) {
 		t.Errorf("the state has noted starts of %v, want that of m2 alone", noted)

@@ -13,6 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // Imports hold the order of the packages. Within the two large packages, the order is that of the fields of Parts.
@@ -41,7 +42,7 @@ func TestNoPartKeepsADroppedMember(t *testing.T) {
 	if paths := pathsTo(worker, k.d); len(paths) < 8 {
 		t.Fatalf("only %v refer to the worker: this test no longer sees the parts", paths)
 	}
-	k.setWorker(actors.MemberLeft, actor.WorkerLife{})
+	k.setWorker(placement.MemberLeft, actor.WorkerLife{})
 	k.passing(2*k.d.Lead().Config.LostAfter, "m1")
 	if paths := pathsTo(worker, k.d); len(paths) > 0 {
 		t.Errorf("%v still refer to the worker", paths)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // serversHarness is a leader s1 with two other servers in session.
@@ -89,15 +90,15 @@ func TestHandoversBecomeRarer(t *testing.T) {
 func TestALeaderThatIsCutOffFromTheWorkersHandsOver(t *testing.T) {
 	for name, c := range map[string]struct {
 		heard, unheard []string
-		status         actors.MemberStatus // of the unheard
+		status         placement.MemberStatus // of the unheard
 		handsOver      bool
 	}{
 		"two of three": {
-			heard: []string{"w1"}, unheard: []string{"w2", "w3"}, status: actors.MemberAlive, handsOver: true,
+			heard: []string{"w1"}, unheard: []string{"w2", "w3"}, status: placement.MemberAlive, handsOver: true,
 		},
-		"two of four":     {heard: []string{"w1", "w2"}, unheard: []string{"w3", "w4"}, status: actors.MemberAlive},
-		"the only one":    {unheard: []string{"w1"}, status: actors.MemberAlive},
-		"all have failed": {unheard: []string{"w1", "w2"}, status: actors.MemberFailed},
+		"two of four":     {heard: []string{"w1", "w2"}, unheard: []string{"w3", "w4"}, status: placement.MemberAlive},
+		"the only one":    {unheard: []string{"w1"}, status: placement.MemberAlive},
+		"all have failed": {unheard: []string{"w1", "w2"}, status: placement.MemberFailed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			k, others := serversHarness(t)

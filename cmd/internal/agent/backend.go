@@ -16,6 +16,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -73,7 +74,7 @@ func (b backend) Members() []api.Member {
 func memberOf(i gossip.Info, own string) api.Member {
 	m := api.Member{
 		Foreign:     own != "" && i.Cluster != "" && i.Cluster != own,
-		Draining:    i.Internal[drainTag] != "" && i.Status == actors.MemberAlive,
+		Draining:    i.Internal[drainTag] != "" && i.Status == placement.MemberAlive,
 		Name:        i.Name,
 		ID:          i.Name,
 		Tags:        i.Tags,
@@ -177,7 +178,7 @@ func (b backend) Remove(_ context.Context, name string) error { return b.gossip.
 
 // GiveUp bypasses the Roster, for which a member that has left cannot return.
 func (b backend) GiveUp(name string) {
-	b.host.Post(actors.DispatcherName, actors.MemberChanged{Member: actors.Member{Name: name, Status: actors.MemberLeft}})
+	b.host.Post(actors.DispatcherName, actors.MemberChanged{Member: actors.Member{Name: name, Status: placement.MemberLeft}})
 }
 
 func (b backend) Peers() ([]api.Peer, error) {

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -35,7 +35,7 @@ func TestBackendWithoutRaft(t *testing.T) {
 		Request: &orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{}}},
 	}
 	if events != nil || b.Lags() != nil || b.refuseStaleRead(read) ||
-		b.retired(gossip.Info{Status: actors.MemberAlive}) {
+		b.retired(gossip.Info{Status: placement.MemberAlive}) {
 		t.Error("it acts as a server")
 	}
 	b.handOver() // does nothing
@@ -47,7 +47,7 @@ func TestMemberOfSetsAllFields(t *testing.T) {
 		Name:        "a",
 		Address:     "127.0.0.1:1",
 		Incarnation: 1,
-		Status:      actors.MemberAlive,
+		Status:      placement.MemberAlive,
 		Server:      true,
 		Tags:        map[string]string{"a": "b"},
 		Internal:    map[string]string{drainTag: "1"},
@@ -67,7 +67,7 @@ func TestMemberOfSetsAllFields(t *testing.T) {
 			t.Errorf("a member of %q is foreign to %q", ids[0], ids[1])
 		}
 	}
-	left := memberOf(gossip.Info{Status: actors.MemberLeft, Internal: map[string]string{drainTag: "1"}}, "")
+	left := memberOf(gossip.Info{Status: placement.MemberLeft, Internal: map[string]string{drainTag: "1"}}, "")
 	if left.Draining {
 		t.Error("a member that has left is still draining")
 	}

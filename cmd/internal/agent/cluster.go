@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
 	"github.com/orrery-scheduler/orrery/internal/clusterid"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // syncClusterID records the id of this server's cluster and gossips it. A server whose log was wiped
@@ -44,7 +44,7 @@ func (m *clusterMember) isRaftServer(name string) bool {
 
 // retired reports whether a member runs as an agent although it is still in the raft configuration.
 func (m *clusterMember) retired(info gossip.Info) bool {
-	return m.raft != nil && !info.Server && info.Status == actors.MemberAlive && m.isRaftServer(info.Name)
+	return m.raft != nil && !info.Server && info.Status == placement.MemberAlive && m.isRaftServer(info.Name)
 }
 
 // An agent without a log belongs to the cluster of the first leader that it sees. If the servers
@@ -68,12 +68,12 @@ func nextCluster(own string, members []gossip.Info, away time.Duration) string {
 	next, listed := "", false
 	for _, m := range members {
 		switch {
-		case m.Cluster == "" || m.Status == actors.MemberLeft:
+		case m.Cluster == "" || m.Status == placement.MemberLeft:
 		case m.Cluster == own:
 			listed = true
-		case m.Status == actors.MemberAlive && isRecoveryOf(own, m.Cluster) && !hasLiveServer(own, members):
+		case m.Status == placement.MemberAlive && isRecoveryOf(own, m.Cluster) && !hasLiveServer(own, members):
 			return m.Cluster // no attempt ends, but a delay would let their leases run out
-		case m.Status == actors.MemberAlive && next == "":
+		case m.Status == placement.MemberAlive && next == "":
 			next = m.Cluster
 		}
 	}
@@ -92,7 +92,7 @@ func isRecoveryOf(own, id string) bool {
 // hasLiveServer reports whether a server of a cluster is alive.
 func hasLiveServer(cluster string, members []gossip.Info) bool {
 	for _, m := range members {
-		if m.Cluster == cluster && m.Status == actors.MemberAlive {
+		if m.Cluster == cluster && m.Status == placement.MemberAlive {
 			return true
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
-	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/system"
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/lineage"
 	"github.com/orrery-scheduler/orrery/internal/option"
@@ -100,7 +100,7 @@ type settlingSupervisor struct {
 
 func (s settlingSupervisor) SetLease(until time.Duration) {
 	s.Supervisor.SetLease(until)
-	if until <= host.Boot() {
+	if until <= system.Boot() {
 		return
 	}
 	if err := s.m.dir.Settle(); err != nil {

@@ -60,8 +60,8 @@ func (m *clusterMember) announceServers() {
 		return
 	}
 	for _, s := range m.gossip.Members() {
-		if s.Server && s.Status != actors.MemberLeft && s.Cluster == cluster {
-			alive[s.Name] = s.Status == actors.MemberAlive
+		if s.Server && s.Status != placement.MemberLeft && s.Cluster == cluster {
+			alive[s.Name] = s.Status == placement.MemberAlive
 		}
 	}
 	m.workers.hub.SetCluster(cluster, alive)

@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -196,7 +197,7 @@ func serverOf(info gossip.Info, retired bool) raftlog.Server {
 		Name: info.Name, Incarnation: info.Incarnation, Address: info.RPC, Expect: info.Expect,
 		Bootstrapped: info.Internal[bootstrappedTag] != "", Removed: info.Internal[removedTag] != "",
 		Cluster: info.Cluster, Retired: retired,
-		Alive: info.Status == actors.MemberAlive, Left: info.Status == actors.MemberLeft,
+		Alive: info.Status == placement.MemberAlive, Left: info.Status == placement.MemberLeft,
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/transport"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -40,8 +41,8 @@ func TestServerOf(t *testing.T) {
 		return info
 	}
 	left, failed := says(), says()
-	left.Status = actors.MemberLeft
-	failed.Status = actors.MemberFailed
+	left.Status = placement.MemberLeft
+	failed.Status = placement.MemberFailed
 	sees := func(change func(*raftlog.Server)) raftlog.Server {
 		s := raftlog.Server{Name: "s2", Incarnation: 7, Address: "10.0.0.2:6868", Expect: 3, Cluster: "c1", Alive: true}
 		change(&s)

@@ -27,6 +27,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/disk"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/system"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
 	"github.com/orrery-scheduler/orrery/cmd/internal/watch"
@@ -269,12 +270,12 @@ func (m *member) openSources(context.Context) error {
 
 // memoryShortage returns the agent's use of memory if that is near its limit, and otherwise nil.
 func (m *member) memoryShortage() *api.MemoryUse {
-	return m.memory.shortage(time.Now(), host.OwnMemory, m.log)
+	return m.memory.shortage(time.Now(), system.OwnMemory, m.log)
 }
 
 // resources returns the member's resources, other than its slots.
 func (m *member) resources() map[string]int64 {
-	all := map[string]int64{placement.ResourceCPU: int64(runtime.NumCPU()), placement.ResourceMemory: host.Memory()}
+	all := map[string]int64{placement.ResourceCPU: int64(runtime.NumCPU()), placement.ResourceMemory: system.Memory()}
 	given, _ := m.cfg.Amounts() // the configuration was checked
 	maps.Copy(all, given)
 	return all
@@ -301,7 +302,7 @@ func (m *member) commonPorts() actors.Ports {
 			Executors:     m.executors,
 			Server:        m.cfg.Server,
 			Drains:        m.isDraining(),
-			Start:         host.BootID(),
+			Start:         system.BootID(),
 			RunAs:         m.cfg.RunAs,
 			OnlySu:        m.onlySu(),
 			Scoped:        m.file.get().Scoped,
@@ -311,7 +312,7 @@ func (m *member) commonPorts() actors.Ports {
 		Roster: actors.RosterBoot{Member: actors.Member{
 			Name:        m.name,
 			Incarnation: m.incarnation,
-			Status:      actors.MemberAlive,
+			Status:      placement.MemberAlive,
 			Server:      m.cfg.Server,
 			Tags:        m.peers.tags(),
 		}},

@@ -12,6 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/link"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/transport"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // mesh implements [peers] for a [clusterMember], with gossip and the transport.
@@ -35,7 +36,7 @@ func (p mesh) RoundTripper(member string) http.RoundTripper {
 
 func (p mesh) liveServers() (names []string) {
 	for _, s := range p.Members() {
-		if s.Server && s.Status == actors.MemberAlive {
+		if s.Server && s.Status == placement.MemberAlive {
 			names = append(names, s.Name)
 		}
 	}

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/telemetry"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/link"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -57,21 +57,21 @@ func (m *clusterMember) measureCluster() {
 const memberFailedHelp = "1 while gossip considers a member failed, or a remote worker has no link to this server."
 
 func (m *clusterMember) measureMembers(set observe.Set) {
-	names := map[actors.MemberStatus]string{
-		actors.MemberAlive:  "alive",
-		actors.MemberFailed: "failed",
-		actors.MemberLeft:   "left",
+	names := map[placement.MemberStatus]string{
+		placement.MemberAlive:  "alive",
+		placement.MemberFailed: "failed",
+		placement.MemberLeft:   "left",
 	}
-	count := map[actors.MemberStatus]int{}
+	count := map[placement.MemberStatus]int{}
 	for _, info := range m.gossip.Members() {
 		count[info.Status]++
-		if m.cfg.Server && info.Status != actors.MemberLeft {
+		if m.cfg.Server && info.Status != placement.MemberLeft {
 			// If all members reported this, the number of series would be quadratic.
 			set(
 				"orrery_member_failed",
 				memberFailedHelp,
 				false,
-				observe.Flag(info.Status == actors.MemberFailed),
+				observe.Flag(info.Status == placement.MemberFailed),
 				"member",
 				info.Name,
 			)

@@ -3,13 +3,13 @@ package agent
 import (
 	"testing"
 
-	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 func TestAWorkerFollowsARecoveryAtOnce(t *testing.T) {
-	alive := func(id string) gossip.Info { return gossip.Info{Cluster: id, Status: actors.MemberAlive} }
-	failed := func(id string) gossip.Info { return gossip.Info{Cluster: id, Status: actors.MemberFailed} }
+	alive := func(id string) gossip.Info { return gossip.Info{Cluster: id, Status: placement.MemberAlive} }
+	failed := func(id string) gossip.Info { return gossip.Info{Cluster: id, Status: placement.MemberFailed} }
 	for name, c := range map[string]struct {
 		own, want string
 		servers   []gossip.Info

@@ -54,7 +54,7 @@ func (m *clusterMember) readOwnEvidence(ctx context.Context, state *store.State)
 	return archive.ReadEvidence(ctx, archive.NewGuard(storage, location, owner), meta, open)
 }
 
-func (m *clusterMember) logRecovery(done store.Restoration) {
+func (m *clusterMember) logRecovery(done restore.Result) {
 	m.log.Warn("the recovered state was settled like a restored snapshot: " +
 		"work that may have run is held, cancelled or skipped; see orrery status")
 	m.logEffects(done)

@@ -33,7 +33,7 @@ func (b backend) Restore(ctx context.Context, r io.Reader, how api.RestoreOption
 	return nil
 }
 
-func (m *clusterMember) logEffects(done store.Restoration) {
+func (m *clusterMember) logEffects(done restore.Result) {
 	for _, change := range api.FromRestoration(done).Changes {
 		m.log.Info("effect of the restore",
 			"effect", change.Effect, "kind", change.Kind, "job", change.Job, "count", change.Count,
@@ -41,9 +41,9 @@ func (m *clusterMember) logEffects(done store.Restoration) {
 	}
 }
 
-func (b backend) PlanRestore(ctx context.Context, r io.Reader, how api.RestoreOptions) (store.Restoration, error) {
+func (b backend) PlanRestore(ctx context.Context, r io.Reader, how api.RestoreOptions) (restore.Result, error) {
 	if b.raft == nil {
-		return store.Restoration{}, errNoServer
+		return restore.Result{}, errNoServer
 	}
 	return b.raft.PlanRestore(ctx, r, b.restoreTerms(ctx, how))
 }

@@ -14,7 +14,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/link"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
@@ -50,9 +49,9 @@ func remoteMemberOf(w link.Info) api.Member {
 		Executors: p.Executors, Slots: p.Slots, Version: p.Version, Draining: r.GetDrained() || (p.Draining && w.Up),
 		Remote: api.FromWorker(r, w.Up, time.Now()),
 	}
-	m.SetStatus(actors.MemberFailed)
+	m.SetStatus(placement.MemberFailed)
 	if w.Up {
-		m.SetStatus(actors.MemberAlive)
+		m.SetStatus(placement.MemberAlive)
 	}
 	return m
 }

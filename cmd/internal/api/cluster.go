@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
@@ -67,12 +66,12 @@ const (
 )
 
 // SetStatus sets Status and StatusText. A suspect member counts as alive.
-func (m *Member) SetStatus(s actors.MemberStatus) {
+func (m *Member) SetStatus(s placement.MemberStatus) {
 	switch s {
-	case actors.MemberFailed:
+	case placement.MemberFailed:
 		m.Status = MemberFailed
 		m.StatusText = "failed"
-	case actors.MemberLeft:
+	case placement.MemberLeft:
 		m.Status = MemberLeft
 		m.StatusText = "left"
 	default:

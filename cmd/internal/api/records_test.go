@@ -11,9 +11,9 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -37,7 +37,7 @@ func TestRecordsReachClients_golden(t *testing.T) {
 		}),
 	}
 	shown["job, empty"] = api.FromView(&orrerypb.JobView{})
-	for status := actors.MemberAlive; status <= actors.MemberLeft; status++ {
+	for status := placement.MemberAlive; status <= placement.MemberLeft; status++ {
 		m := api.Member{}
 		m.SetStatus(status)
 		shown[fmt.Sprintf("member status %d", status)] = fmt.Sprint(m.Status, " ", m.StatusText)

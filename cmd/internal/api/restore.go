@@ -5,7 +5,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // RestoreOptions are the choices of a restore.
@@ -64,7 +63,7 @@ type MissedJob struct {
 const maxPlanRows = 10_000
 
 // FromRestoration converts the store's report on a restore to its JSON form.
-func FromRestoration(r store.Restoration) RestorePlan {
+func FromRestoration(r restore.Result) RestorePlan {
 	plan := RestorePlan{
 		SchedulePaused: r.Pauses.Schedule,
 		WritesPaused:   r.Pauses.Writes,

@@ -49,8 +49,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
-	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/kube"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/system"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/health"
@@ -221,7 +221,7 @@ func open(
 	ctx context.Context, cfg Config, find func(c *Client, ctx context.Context) ([]*peer, error),
 ) (*Client, []actors.ProcessFound, error) {
 	cfg.HangTimeout = cmp.Or(cfg.HangTimeout, 20*time.Second)
-	c := &Client{cfg: cfg, boot: host.Boot, tests: map[execution.Fence]chan execution.Result{}}
+	c := &Client{cfg: cfg, boot: system.Boot, tests: map[execution.Fence]chan execution.Result{}}
 	c.spool = spool.Open(supervisor.SpoolDir(cfg.Dir), c.Running)
 	c.forwarder = processor.NewForwarder(cfg.Log, c.spool, cfg.Options.RunAs)
 	c.ctx, c.cancel = context.WithCancel(context.Background())

@@ -14,7 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/actors/supervisortest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
-	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/system"
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -128,7 +128,7 @@ func (m *suiteMachine) Runs(fence execution.Fence) bool {
 	return false
 }
 
-func (*suiteMachine) Now() time.Duration  { return host.Boot() }
+func (*suiteMachine) Now() time.Duration  { return system.Boot() }
 func (*suiteMachine) Late() time.Duration { return within }
 
 func (m *suiteMachine) Until(atMost time.Duration, cond func() bool) bool {

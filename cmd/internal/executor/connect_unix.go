@@ -19,7 +19,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
-	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/system"
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/health"
 )
@@ -99,7 +99,7 @@ func (c *Client) find(ctx context.Context) (peers []*peer, err error) {
 	if shared {
 		supervisor.ForgetAgents(c.cfg.Dir) // a supervisor of an older release may not record every start
 	} else {
-		c.former = supervisor.RecordAgent(c.cfg.Dir, host.BootID(), c.cfg.Incarnation)
+		c.former = supervisor.RecordAgent(c.cfg.Dir, system.BootID(), c.cfg.Incarnation)
 	}
 	for _, p := range peers {
 		p.retiring = p != own

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
-	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/system"
 )
 
 // device is the sandbox's supervisor.
@@ -22,7 +22,7 @@ func (c *Client) find(ctx context.Context) ([]*peer, error) {
 	peers, err := c.connectOnly(ctx, c.connect)
 	if err == nil {
 		_ = os.MkdirAll(supervisor.Dir(c.cfg.Dir, 1), 0o700) // without it, no earlier agents are known
-		c.former = supervisor.RecordAgent(c.cfg.Dir, host.BootID(), c.cfg.Incarnation)
+		c.former = supervisor.RecordAgent(c.cfg.Dir, system.BootID(), c.cfg.Incarnation)
 	}
 	return peers, err
 }

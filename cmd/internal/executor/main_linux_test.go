@@ -27,7 +27,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
-	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/system"
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -54,7 +54,7 @@ func TestMain(m *testing.M) {
 			refuseClone3(unix.ENOSYS)
 			fallthrough
 		case "supervise":
-			host.RelaxTimers()
+			system.RelaxTimers()
 			// As the program does.
 			ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
@@ -375,7 +375,7 @@ func writeProgram(t testing.TB, path string, from io.Reader) {
 	}
 }
 
-func leaseIn(d time.Duration) time.Duration { return host.Boot() + d }
+func leaseIn(d time.Duration) time.Duration { return system.Boot() + d }
 
 // onlyLinux are the tests that need Linux: control of processes that leave their group, and
 // capabilities.

@@ -206,7 +206,7 @@ func TestRepairActionsNeedNoLeader(t *testing.T) {
 	all.Wait()
 }
 
-// restore uploads a file with one job.
+// restoreFile uploads a file with one job.
 func (w *world) restore(name, token string) {
 	w.t.Helper()
 	var body bytes.Buffer

@@ -8,8 +8,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
+	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // WorkerBackend is the remote worker behind a [WorkerHandler]. Its errors have codes of package orrery.
@@ -61,7 +61,7 @@ type Backend interface {
 	// Backup is only called on servers, Restore and PlanRestore only on the leader. PlanRestore changes nothing.
 	Backup(context.Context, io.Writer) error
 	Restore(ctx context.Context, snapshot io.Reader, how api.RestoreOptions) error
-	PlanRestore(ctx context.Context, snapshot io.Reader, how api.RestoreOptions) (store.Restoration, error)
+	PlanRestore(ctx context.Context, snapshot io.Reader, how api.RestoreOptions) (restore.Result, error)
 
 	// Recording describes the recording of this member's latest decisions.
 	Recording() (api.Recording, error)

@@ -169,7 +169,7 @@ func TestPauseOfWrites(t *testing.T) {
 		w.a.ask("POST", "/v1/jobs", jobJSON("b", "true")),
 		w.a.ask("PATCH", "/v1/jobs", jobJSON("a", "true")),
 		w.a.ask("PUT", "/v1/jobs/a", jobJSON("a", "true")),
-		restore(w.a, "file", "["+jobJSON("b", "true")+"]"),
+		restoreFile(w.a, "file", "["+jobJSON("b", "true")+"]"),
 	} {
 		if write.want(503, "New job submissions are currently paused").header.Get("Retry-After") == "" {
 			t.Error("no Retry-After")
@@ -218,10 +218,10 @@ func TestOlderStateVersion(t *testing.T) {
 		w.a.ask("GET", path, "").want(200, `{"paused":true}`)
 	}
 	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true")).want(503, "New job submissions are currently paused")
-	restore(w.a, "file", "["+jobJSON("a", "true")+"]").want(503, "New job submissions are currently paused")
+	restoreFile(w.a, "file", "["+jobJSON("a", "true")+"]").want(503, "New job submissions are currently paused")
 	w.a.ask("POST", "/v1/unpause", "").want(200, "")
 	w.a.ask("GET", "/v1/schedule", "").want(200, `{"paused":false}`)
-	result := lines(restore(
+	result := lines(restoreFile(
 		w.a,
 		"file",
 		"["+jobJSON(

@@ -18,8 +18,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse/worker"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // failingBackend is a backend that fails after a number of requests.
@@ -58,8 +58,8 @@ func (m *failingBackend) Restore(context.Context, io.Reader, api.RestoreOptions)
 	return m.next()
 }
 
-func (m *failingBackend) PlanRestore(context.Context, io.Reader, api.RestoreOptions) (store.Restoration, error) {
-	return store.Restoration{}, m.next()
+func (m *failingBackend) PlanRestore(context.Context, io.Reader, api.RestoreOptions) (restore.Result, error) {
+	return restore.Result{}, m.next()
 }
 
 func (m *failingBackend) Backup(ctx context.Context, to io.Writer) error {

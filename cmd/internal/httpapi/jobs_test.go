@@ -265,7 +265,7 @@ func TestWarningsReachEveryWrite(t *testing.T) {
 	for _, r := range []reply{
 		w.a.ask("POST", "/v1/jobs", slack).want(201, `"slack":{"channel":"#ops"}`),
 		w.a.ask("PUT", "/v1/jobs/a", slack).want(201, `"splunk":{}`),
-		restore(w.a, "file", "["+slack+"]").want(200, "success create a"),
+		restoreFile(w.a, "file", "["+slack+"]").want(200, "success create a"),
 	} {
 		warnings := strings.Join(r.header.Values("Warning"), "\n")
 		for _, name := range []string{"slack", "splunk"} {
@@ -287,7 +287,7 @@ func TestWarningsReachEveryWrite(t *testing.T) {
 	for i := range 100 {
 		many = append(many, jobJSON(fmt.Sprint("job", i), "true", `"processors":{"slack":{}}`))
 	}
-	r := restore(w.a, "file", "["+strings.Join(many, ",")+"]").want(200, "")
+	r := restoreFile(w.a, "file", "["+strings.Join(many, ",")+"]").want(200, "")
 	n := len(r.header.Values("Warning"))
 	if n != 9 || !strings.Contains(r.header.Values("Warning")[8], "there are more") {
 		t.Errorf("%d warnings: %q", n, r.header.Values("Warning"))
@@ -299,7 +299,7 @@ func TestWarningsReachEveryWrite(t *testing.T) {
 func TestJobsAreCreatedInTheOrderOfTheirList(t *testing.T) {
 	for name, create := range map[string]func(w *world, list string){
 		"apply":   func(w *world, list string) { w.a.ask("POST", "/v1/jobs:apply", list).want(200, "") },
-		"restore": func(w *world, list string) { restore(w.a, "file", list).want(200, "success create") },
+		"restore": func(w *world, list string) { restoreFile(w.a, "file", list).want(200, "success create") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
@@ -732,7 +732,7 @@ func TestUnknownFieldsGetAWarning(t *testing.T) {
 			t.Errorf("%s: %d %s, warned of %q", request, r.status, r.body, r.header["Warning"])
 		}
 	}
-	result := lines(restore(w.a, "file", "["+strings.Replace(jobJSON("c", "true"), "{", `{"oddly":1,`, 1)+"]"))
+	result := lines(restoreFile(w.a, "file", "["+strings.Replace(jobJSON("c", "true"), "{", `{"oddly":1,`, 1)+"]"))
 	if !strings.Contains(result[0], "ignored unknown fields: oddly") {
 		t.Errorf("a restore returns %q", result)
 	}

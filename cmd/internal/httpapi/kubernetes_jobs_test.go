@@ -101,7 +101,7 @@ func TestTheMembersDecideWhatKubernetesMeansInANewJob(t *testing.T) {
 			w.a.further = c.members
 			w.a.ask("POST", "/v1/jobs:apply", "["+kubernetesJob("a", commonOptions, "")+"]").want(200, "")
 			w.a.ask("POST", "/v1/jobs", kubernetesJob("b", pluginOptions, "")).want(c.status, "")
-			restore(w.a, "file", "["+kubernetesJob("c", pluginOptions, "")+"]").want(200, "")
+			restoreFile(w.a, "file", "["+kubernetesJob("c", pluginOptions, "")+"]").want(200, "")
 			if applied, restored := w.rulesOf("a"), w.rulesOf("c"); applied != c.rules || restored != 7 {
 				t.Errorf("rules %d and %d, want %d and 7", applied, restored, c.rules)
 			}

@@ -17,8 +17,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // alone is a backend without a state.
@@ -104,10 +104,10 @@ func TestSlowUploads(t *testing.T) {
 // slowRestorer takes as long as the restore of a large state.
 type slowRestorer struct{ alone }
 
-func (slowRestorer) PlanRestore(ctx context.Context, r io.Reader, _ api.RestoreOptions) (store.Restoration, error) {
+func (slowRestorer) PlanRestore(ctx context.Context, r io.Reader, _ api.RestoreOptions) (restore.Result, error) {
 	_, err := io.Copy(io.Discard, r)
 	time.Sleep(3 * writeTimeout)
-	return store.Restoration{}, errors.Join(err, ctx.Err())
+	return restore.Result{}, errors.Join(err, ctx.Err())
 }
 
 func TestARestoreMayTakeMinutes(t *testing.T) {

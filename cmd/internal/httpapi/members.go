@@ -4,10 +4,10 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -345,7 +345,7 @@ func removed(m api.Member, name string) api.Member {
 	if m.Tags == nil {
 		m.Tags = map[string]string{}
 	}
-	m.SetStatus(actors.MemberLeft)
+	m.SetStatus(placement.MemberLeft)
 	return m
 }
 

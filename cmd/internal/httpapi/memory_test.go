@@ -157,7 +157,7 @@ func TestLimitsOfLists_long(t *testing.T) {
 	}
 	list := listOf(250_000/65+1, `,"needs":[`+strings.Join(needs, ",")+`]`)
 	w.a.ask("POST", "/v1/jobs:plan", list, with("read")).want(400, "more than 250000 jobs and needs")
-	restore(w.a, "file", list, with("write")).want(400, "more than 250000 jobs and needs")
+	restoreFile(w.a, "file", list, with("write")).want(400, "more than 250000 jobs and needs")
 }
 
 // TestALongPlan is sent in pieces, and is the same as a short one.

@@ -83,7 +83,7 @@ func TestRedactedExportIsRejected(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs:apply", "["+shown+"]", write).want(400, why)
 	w.a.ask("POST", "/v1/jobs:plan", "["+shown+"]", write).want(400, why)
 	w.a.ask("POST", "/v1/jobs:plan", "["+shown+"]", read).want(200, "apply refuses [redacted]")
-	restore(w.a, "file", "["+shown+"]", write).want(200, why)
+	restoreFile(w.a, "file", "["+shown+"]", write).want(200, why)
 	w.a.ask("PUT", "/v1/jobs/a", w.a.ask("GET", "/v1/jobs/a", "", write).body, write).want(201, hidden)
 }
 

@@ -23,7 +23,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-func restore(m *member, field, content string, headers ...string) reply {
+func restoreFile(m *member, field, content string, headers ...string) reply {
 	m.t.Helper()
 	var body bytes.Buffer
 	form := multipart.NewWriter(&body)
@@ -44,7 +44,7 @@ func lines(r reply) (result []string) {
 
 func TestRestore(t *testing.T) {
 	w := newWorld(t)
-	result := lines(restore(
+	result := lines(restoreFile(
 		w.a,
 		"file",
 		`[{"name":"child","parent_job":"parent","executor":"shell","executor_config":{"command":"true"}},`+
@@ -55,13 +55,13 @@ func TestRestore(t *testing.T) {
 		t.Errorf("%q", result)
 	}
 	w.a.ask("GET", "/v1/jobs/child", "").want(200, `"parent_job":"parent"`)
-	if result := lines(restore(w.a, "file", "[]")); len(result) != 0 {
+	if result := lines(restoreFile(w.a, "file", "[]")); len(result) != 0 {
 		t.Errorf("%q", result)
 	}
-	restore(w.a, "other", "[]").want(404, "no file")
-	restore(w.a, "file", "{").want(400, "Unable to parse payload: line 1, column 2: ")
-	restore(w.a, "file", "["+jobJSON("x", "true")+",\n{]").want(400, "Unable to parse payload: line 2")
-	restore(w.a, "file", jobJSON("x", "true")).want(400, "found a JSON object: expected a list")
+	restoreFile(w.a, "other", "[]").want(404, "no file")
+	restoreFile(w.a, "file", "{").want(400, "Unable to parse payload: line 1, column 2: ")
+	restoreFile(w.a, "file", "["+jobJSON("x", "true")+",\n{]").want(400, "Unable to parse payload: line 2")
+	restoreFile(w.a, "file", jobJSON("x", "true")).want(400, "found a JSON object: expected a list")
 	w.a.ask("GET", "/v1/jobs/x", "").want(404, "")
 	w.a.ask("POST", "/v1/restore", "[]").want(404, "no file")
 }
@@ -70,9 +70,9 @@ func TestRestore(t *testing.T) {
 func TestARestoreOfEqualJobsChangesNothing(t *testing.T) {
 	w := newWorld(t)
 	version := func(name string) string { return w.a.ask("GET", "/v1/jobs/"+name, "").want(200, "").header.Get("ETag") }
-	lines(restore(w.a, "file", "["+jobJSON("same", "true")+","+jobJSON("other", "true")+"]"))
+	lines(restoreFile(w.a, "file", "["+jobJSON("same", "true")+","+jobJSON("other", "true")+"]"))
 	same, other := version("same"), version("other")
-	result := lines(restore(
+	result := lines(restoreFile(
 		w.a, "file", "["+jobJSON("same", "true")+","+jobJSON("other", "false")+","+jobJSON("fresh", "true")+"]",
 	))
 	if !slices.Equal(result, []string{"success create same", "success create other", "success create fresh"}) {
@@ -99,7 +99,7 @@ func TestRestoreSkipsInvalidJobs(t *testing.T) {
 		jobJSON("twice", "first"), jobJSON("twice", "second"),
 		jobJSON("said-nothing", "true", `"concurrency":""`),
 	}, ",") + "]"
-	result := lines(restore(w.a, "file", file))
+	result := lines(restoreFile(w.a, "file", file))
 	for _, want := range []string{
 		"success create fine",
 		"fail create typed: line 1, column ",
@@ -140,7 +140,7 @@ func TestRestoreOfALargeFile_long(t *testing.T) {
 	if len(file) < 4<<20 {
 		t.Fatalf("only %d bytes", len(file))
 	}
-	result := lines(restore(w.a, "file", string(file)))
+	result := lines(restoreFile(w.a, "file", string(file)))
 	if len(result) != 3000 || result[0] != "success create job-0000" || result[2999] != "success create job-2999" {
 		t.Errorf("%d lines, the last %q", len(result), result[len(result)-1])
 	}
@@ -148,7 +148,7 @@ func TestRestoreOfALargeFile_long(t *testing.T) {
 		t.Errorf("%s jobs", r.header.Get("X-Total-Count"))
 	}
 	small := newWorld(t, func(o *httpapi.Options) { o.MaxRestore = 1000 })
-	restore(small.a, "file", string(file)).want(413, "exceeds the maximum of 1000 bytes")
+	restoreFile(small.a, "file", string(file)).want(413, "exceeds the maximum of 1000 bytes")
 	form := "--b\r\nContent-Disposition: form-data; name=\"other\"\r\n\r\n" + strings.Repeat("x", 5000)
 	// Without a Content-Length.
 	r, _ := http.NewRequest("POST", small.a.outer.URL+"/v1/restore", io.MultiReader(strings.NewReader(form)))
@@ -163,7 +163,7 @@ func TestRestoreKeepsCounters(t *testing.T) {
 		`"last_success":"2026-11-30T02:30:00.5Z","last_error":"2026-10-01T02:30:00Z","status":"success","next":"2026-12-01T02:30:00Z"},` +
 		`{"name":"fresh","schedule":"@manually","executor":"shell","executor_config":{"command":"true"},"success_count":0,"error_count":0,"last_success":null,"last_error":"0001-01-01T00:00:00Z"}]`
 	restored := func() api.Job {
-		result := lines(restore(w.a, "file", export))
+		result := lines(restoreFile(w.a, "file", export))
 		if len(result) != 2 || result[0] != "success create backup" || result[1] != "success create fresh" {
 			t.Errorf("%q", result)
 		}
@@ -208,7 +208,7 @@ func TestARestoreWithoutALeaderGivesUp(t *testing.T) {
 	for i := range jobs {
 		all = append(all, jobJSON(fmt.Sprint("job-", i), "true"))
 	}
-	result := lines(restore(s.member, "file", "["+strings.Join(all, ",")+"]"))
+	result := lines(restoreFile(s.member, "file", "["+strings.Join(all, ",")+"]"))
 	if len(result) != jobs || !strings.Contains(result[jobs-1], "nobody leads") || s.asked.Load() >= jobs {
 		t.Errorf("after %d tries there are %d lines, the last: %s", s.asked.Load(), len(result), result[len(result)-1])
 	}

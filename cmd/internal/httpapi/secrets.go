@@ -3,7 +3,6 @@ package httpapi
 import (
 	"encoding/json"
 
-	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/option"
@@ -67,9 +66,9 @@ func setSecret(c *call) error {
 	if json.Unmarshal(body, &v) != nil || v.Value == "" {
 		return check.Invalidf(`secret %q: expected {"value": "…"} with a non-empty string`, name)
 	}
-	if len(v.Value) > actors.MaxSecret {
+	if len(v.Value) > option.MaxSecret {
 		return check.Invalidf("secret %q: the value has %d bytes: expected at most %d",
-			name, len(v.Value), actors.MaxSecret)
+			name, len(v.Value), option.MaxSecret)
 	}
 	return c.reply("secret "+name+" is set", c.client().PutSecret(name, v))
 }

@@ -45,7 +45,7 @@ func TestEachRouteIgnoresStrays(t *testing.T) {
 		w.a.ask("POST", path+"?strict", list).want(400, "env")
 		w.a.ask("POST", path, list, "User-Agent: orrery/1.3.0").want(400, "env")
 	}
-	restore(w.a, "file", "["+body+"]").want(200, "does not fit")
+	restoreFile(w.a, "file", "["+body+"]").want(200, "does not fit")
 }
 
 func TestAMistakeInAGuardIsNoStray(t *testing.T) {

@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -92,7 +92,7 @@ func (w *teams) admit(token api.Token, name string, serve http.HandlerFunc) *rem
 		},
 		serve,
 	}
-	worker.SetStatus(actors.MemberAlive)
+	worker.SetStatus(placement.MemberAlive)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.workers = append(w.workers, worker)
@@ -102,7 +102,7 @@ func (w *teams) admit(token api.Token, name string, serve http.HandlerFunc) *rem
 func (w *world) disconnect(worker *remoteWorker) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	worker.SetStatus(actors.MemberFailed)
+	worker.SetStatus(placement.MemberFailed)
 }
 
 // newBranch returns teams without jobs, and a token for the shop's workers with site=berlin.

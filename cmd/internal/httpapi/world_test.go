@@ -29,6 +29,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -340,11 +341,11 @@ func (m *member) Restore(_ context.Context, r io.Reader, how api.RestoreOptions)
 	m.called("restore %s", text)
 	return err
 }
-func (m *member) PlanRestore(_ context.Context, r io.Reader, how api.RestoreOptions) (store.Restoration, error) {
+func (m *member) PlanRestore(_ context.Context, r io.Reader, how api.RestoreOptions) (restore.Result, error) {
 	m.planned.Store(&how)
 	text, err := io.ReadAll(r)
-	missed := []store.Missed{{Job: string(text), Open: 1, Runs: 1}}
-	return store.Restoration{Missed: missed, Plan: store.RestorePlan{Access: "cluster"}}, err
+	missed := []restore.Missed{{Job: string(text), Open: 1, Runs: 1}}
+	return restore.Result{Missed: missed, Plan: restore.Plan{Access: "cluster"}}, err
 }
 
 // reply is a recorded response.

@@ -261,8 +261,8 @@ func TestAllMessagesAreKnown(t *testing.T) {
 	aliases := aliasesIn(t, "../../../actors/internal/actor/*.go", dispatch+"*/*.go")
 	handled := 0
 	for _, file := range files {
-		if strings.HasSuffix(file, "_test.go") || strings.HasSuffix(file, "props.go") {
-			continue // the messages of the actor library
+		if strings.HasSuffix(file, "_test.go") {
+			continue
 		}
 		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
 		if err != nil {

@@ -196,7 +196,7 @@ func (w Writer) revokePerson(who string) *orrerypb.Answer {
 		answer.LoginsLeft = left
 		return answer
 	case left > 0:
-		return apply.Refuse(check.Forbidden, "nothing was revoked: %s", DescribeLoginLeft(who))
+		return apply.Refuse(check.Forbidden, "nothing was revoked: %s", access.DescribeLoginLeft(who))
 	}
 	return apply.Refuse(check.NotFound, "no token or login of %q", who)
 }
@@ -220,11 +220,4 @@ func (w Writer) revokeByName(who string) *orrerypb.Answer {
 		return apply.Refuse(check.NotFound, "no token or login of %q", who)
 	}
 	return w.revoke(tokens...)
-}
-
-// DescribeLoginLeft explains to the admin of a scope that a person's login was not ended, and what to do.
-func DescribeLoginLeft(who string) string {
-	return who + " is still logged in, with a role in your scope: " +
-		"only an admin of the whole cluster (scope *) can end a login; " +
-		"ask one, or remove what gives the role from the scope"
 }

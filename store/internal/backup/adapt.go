@@ -28,7 +28,7 @@ import (
 //
 // Adapt raises the id counters far above those of both states, so that ids of jobs, executions and attempts never
 // collide. It decides whose tokens, roles and secrets are valid, and settles the work that was pending in the backup.
-func Adapt(s *txn.State, as Raised) Restoration {
+func Adapt(s *txn.State, as Raised) restore.Result {
 	r := newRestorer(s, as)
 
 	// Later steps compare against the backup as it was before any change.
@@ -45,7 +45,7 @@ func Adapt(s *txn.State, as Raised) Restoration {
 	raisedID := s.Meta.LastExecution
 	s.Meta.Archive = nil // nothing may be archived while work is settled: see settleArchive
 
-	var done Restoration
+	var done restore.Result
 	r.step(func(tx *txn.Tx) {
 		audit.Merge(tx.KV, tx.Meta, as.Audit, knowsClusterIDs(s, as) && !r.witnesses.ownBackup)
 		recordRestore(tx, r.witnesses, r.as.With)
@@ -85,7 +85,7 @@ func Adapt(s *txn.State, as Raised) Restoration {
 // s must have the mark of [history.MarkRecovered], which is removed. Pending work is settled as [Adapt] does for a
 // backup in a new cluster, but the state keeps its archive. No state is replaced, so the fields of as that describe the
 // replaced state must be zero.
-func AdaptRecovered(s *txn.State, as Raised) Restoration {
+func AdaptRecovered(s *txn.State, as Raised) restore.Result {
 	r := newRestorer(s, as)
 	lastKnownID := s.Meta.LastExecution
 	SkipIDs(s, restore.LastIDIn(r.witnesses.evidence))
@@ -112,7 +112,7 @@ func AdaptRecovered(s *txn.State, as Raised) Restoration {
 		}
 		archiveAbove(tx, raisedID)
 	})
-	return Restoration{Pauses: PausesOf(s.Meta), Missed: r.report.missedByJob(), Plan: r.report.plan}
+	return restore.Result{Pauses: PausesOf(s.Meta), Missed: r.report.missedByJob(), Plan: r.report.plan}
 }
 
 // Raised holds the parameters of a restore. It is named after the id counters that a restore raises, and is unrelated
@@ -126,7 +126,7 @@ type Raised struct {
 	Audit []*orrerypb.AuditRecord
 
 	// Pauses are the cluster-wide pauses of the replaced state. What is paused in either state stays paused.
-	Pauses Pauses
+	Pauses restore.Pauses
 
 	// Work says what has already run in the replaced state, and must not run again. It also has the parts of that state
 	// which may be kept: open executions, bookings, named pauses, access and the archive.
@@ -141,11 +141,10 @@ type Raised struct {
 	With restore.Options
 }
 
-// Pauses says which of the two cluster-wide pauses are in force: of the schedule, and of writes to jobs.
-type Pauses struct{ Schedule, Writes bool }
-
 // PausesOf returns the cluster-wide pauses in a state's metadata, which must not be nil.
-func PausesOf(m *orrerypb.StateMeta) Pauses { return Pauses{m.Paused, m.WritesPaused} }
+func PausesOf(m *orrerypb.StateMeta) restore.Pauses {
+	return restore.Pauses{Schedule: m.Paused, Writes: m.WritesPaused}
+}
 
 // restorer holds what the transactions of one restore share. Its methods are the steps that need most of its parts. All
 // other steps are functions that take only the parts they use.

@@ -27,7 +27,7 @@ import (
 type Replaced struct {
 	Counters Counters
 	Audit    []*orrerypb.AuditRecord // the audit log, ordered by time
-	Pauses   Pauses
+	Pauses   restore.Pauses
 	Work     Work
 }
 

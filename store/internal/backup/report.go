@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
@@ -17,34 +16,16 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// Restoration describes the effects of a restore, besides replacing the state.
-type Restoration struct {
-	Pauses  Pauses   // the cluster-wide pauses after the restore
-	Missed  []Missed // the overdue work of each job, sorted by job name
-	Tokens  []string // the backup's tokens that are valid again, as scope/name
-	Workers []string // the backup's remote workers whose keys are valid again
-
-	Plan restore.Plan // all effects except skipped due times, which Missed describes
-}
-
-// Missed is the work of one job that was pending in a backup, and is overdue at the time of the restore.
-type Missed struct {
-	Job      string
-	From, To time.Time // the first and the last due time that has passed; zero if none has
-	Open     int       // how many executions were running or waiting in the backup, and cannot simply continue
-	Runs     int       // how many executions start or continue unless [Raised.SkipMissed] is set
-}
-
 // report collects the effects of a restore for the operator. Each step adds the executions and bookings that it
 // settles. Most other effects are found at the end, by comparing the states: see addDifferences.
 type report struct {
 	plan      restore.Plan
-	missed    map[string]*Missed // the overdue work, by job name
-	explained map[subject]bool   // the subjects that a step has added to the plan, which the comparison leaves out
+	missed    map[string]*restore.Missed // the overdue work, by job name
+	explained map[subject]bool           // the subjects that a step has added to the plan, which the comparison leaves out
 }
 
 func newReport(plan restore.Plan) *report {
-	return &report{plan: plan, missed: map[string]*Missed{}, explained: map[subject]bool{}}
+	return &report{plan: plan, missed: map[string]*restore.Missed{}, explained: map[subject]bool{}}
 }
 
 // addSubject adds an effect on a subject to the plan. The entry replaces the one that comparing the states would yield,
@@ -66,14 +47,14 @@ func (rep *report) addBooking(effect restore.Effect, job, key string, reason res
 }
 
 // missedOf returns the entry for a job's overdue work, for the caller to update. It creates the entry on first use.
-func (rep *report) missedOf(job string) *Missed {
-	rep.missed[job] = cmp.Or(rep.missed[job], &Missed{Job: job})
+func (rep *report) missedOf(job string) *restore.Missed {
+	rep.missed[job] = cmp.Or(rep.missed[job], &restore.Missed{Job: job})
 	return rep.missed[job]
 }
 
 // missedByJob returns the overdue work of all jobs, sorted by job name.
-func (rep *report) missedByJob() []Missed {
-	list := make([]Missed, 0, len(rep.missed))
+func (rep *report) missedByJob() []restore.Missed {
+	list := make([]restore.Missed, 0, len(rep.missed))
 	for _, name := range slices.Sorted(maps.Keys(rep.missed)) {
 		list = append(list, *rep.missed[name])
 	}

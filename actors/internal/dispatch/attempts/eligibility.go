@@ -39,7 +39,7 @@ func newEligibility(lead *leadership.State, all *members.Table, strays *Strays) 
 // incarnation that has the session, or the member's tags could be those from before a restart.
 func (e *Eligibility) Includes(m *members.Member) bool {
 	if e.lead.Env.Knob(actor.KnobAssignWithoutSession) {
-		return m.Listed && m.Roster.Status == actor.MemberAlive
+		return m.Listed && m.Roster.Status == placement.MemberAlive
 	}
 	refusedAt, hasRefused := e.refusedAt[m]
 	refuses := hasRefused && e.lead.Since(refusedAt) < e.lead.Beats(members.FreshBeats)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -94,7 +95,7 @@ func (k *Keeper) medianOffset() time.Duration {
 	// changes the time, and not a majority of the few that the leader hears.
 	for _, m := range k.members.All() {
 		status := m.Roster.Status
-		votes := status <= actor.MemberSuspect || (status == actor.MemberFailed && k.lead.Uptime() < m.Session.Deadline)
+		votes := status <= placement.MemberSuspect || (status == placement.MemberFailed && k.lead.Uptime() < m.Session.Deadline)
 		if k.isTrustedPeer(m) && m.Listed && votes && !k.canRead(m) {
 			off = append(off, 0)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -59,7 +60,7 @@ func (p *Presence) Track(m *members.Member, update actor.Member) {
 	case update.Remote.Admission != m.Admission():
 		*p.absences.Of(m) = absence{noticedAt: p.lead.Uptime(), inherited: true}
 		m.Retiring = false
-	case m.IsRemote() && m.Roster.Status == actor.MemberAlive:
+	case m.IsRemote() && m.Roster.Status == placement.MemberAlive:
 		*p.absences.Of(m) = absence{noticedAt: p.lead.Uptime()}
 	}
 }
@@ -119,7 +120,7 @@ func (p *Presence) dateAbsence(a *absence) (stepped bool) {
 // heartbeat interval, because a link that is replaced at once is not worth an entry.
 func (p *Presence) wantedRecord(m *members.Member, a *absence) actor.Presence {
 	switch life := actor.LifeOf(&m.Roster); {
-	case m.Roster.Status == actor.MemberAlive:
+	case m.Roster.Status == placement.MemberAlive:
 		return life.Linked()
 	case p.lead.Since(a.noticedAt) < p.lead.Beats(1), a.inherited && life.Recorded().AwaySinceNs() != 0:
 		return life.Recorded()
@@ -138,7 +139,7 @@ func (p *Presence) mayRemove(m *members.Member, a *absence) bool {
 	limit, watched := life.ForgetAfter(), p.lead.Since(a.noticedAt)
 	busy := p.attempts.HasAny(m) || m.Reserved > 0
 	switch {
-	case limit == 0, m.Roster.Status == actor.MemberAlive, busy && !p.lead.Env.Knob(actor.KnobForgetBusyWorker):
+	case limit == 0, m.Roster.Status == placement.MemberAlive, busy && !p.lead.Env.Knob(actor.KnobForgetBusyWorker):
 		return false
 	case watched >= limit, p.lead.Env.Knob(actor.KnobForgetEarly):
 		return true

@@ -66,13 +66,13 @@ func (m *Member) IsRemote() bool { return !m.Roster.Remote.IsZero() }
 func (m *Member) Admission() uint64 { return m.Roster.Remote.Admission }
 
 // HasLeft reports whether the member has left the cluster or was deleted from it.
-func (m *Member) HasLeft() bool { return m.Roster.Status == actor.MemberLeft }
+func (m *Member) HasLeft() bool { return m.Roster.Status == placement.MemberLeft }
 
 // IsRemoved reports whether the member is a remote worker that was removed from the cluster.
 func (m *Member) IsRemoved() bool { return m.IsRemote() && m.HasLeft() }
 
 // SeemsAlive reports whether the Roster lists the member as alive or suspect.
-func (m *Member) SeemsAlive() bool { return m.Listed && m.Roster.Status <= actor.MemberSuspect }
+func (m *Member) SeemsAlive() bool { return m.Listed && m.Roster.Status <= placement.MemberSuspect }
 
 // IsHeldBy reports whether the member's name currently belongs to the machine with the given admission. m is nil for a
 // name that the table lacks. Such a name may belong to a regular member, whose heartbeat can be faster than gossip.

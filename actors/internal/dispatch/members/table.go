@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 const (
@@ -77,7 +78,7 @@ func (t *Table) Update(m *Member, update actor.Member) {
 		m.AppearedAt = t.lead.Uptime()
 	}
 	sameWorker := m.IsRemote() && update.Remote.Admission == m.Admission()
-	if sameWorker && m.Roster.Status != actor.MemberAlive && update.Status == actor.MemberAlive {
+	if sameWorker && m.Roster.Status != placement.MemberAlive && update.Status == placement.MemberAlive {
 		m.ReturnedAt = t.lead.Uptime()
 	}
 	m.Listed = true

@@ -96,7 +96,7 @@ func (f *Affinity) expectsOtherMember(p placement.Placement, previous string) bo
 		return false
 	}
 	return slices.ContainsFunc(f.members.All(), func(m *members.Member) bool {
-		alive := m.Listed && m.Roster.Status == actor.MemberAlive
+		alive := m.Listed && m.Roster.Status == placement.MemberAlive
 		return m.Name != previous && alive && !m.Session.Confirmed && m.IsSelectedBy(p)
 	})
 }

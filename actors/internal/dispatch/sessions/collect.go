@@ -5,6 +5,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -17,7 +18,7 @@ import (
 func (r *Registry) Announce() {
 	for _, m := range r.members.All() {
 		// Gossip may be wrong about a failed member, but a remote worker that is not alive has no link to send on.
-		reachable := m.Roster.Status == actor.MemberAlive || (!m.IsRemote() && !m.HasLeft())
+		reachable := m.Roster.Status == placement.MemberAlive || (!m.IsRemote() && !m.HasLeft())
 		if m.Listed && !m.HasSession() && reachable {
 			r.announceTo(m.Name)
 			r.leases.reportClosedSession(m)
@@ -27,7 +28,7 @@ func (r *Registry) Announce() {
 
 // Welcome tells a member who leads, without waiting for a tick, if the Roster shows that it has appeared or restarted.
 func (r *Registry) Welcome(m *members.Member) {
-	if m.Roster.Status == actor.MemberAlive && (!m.HasSession() || m.Session.Incarnation < m.Roster.Incarnation) {
+	if m.Roster.Status == placement.MemberAlive && (!m.HasSession() || m.Session.Incarnation < m.Roster.Incarnation) {
 		r.announceTo(m.Name)
 		r.leases.reportClosedSession(m)
 	}

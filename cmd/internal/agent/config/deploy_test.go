@@ -65,13 +65,14 @@ func TestDocumentedKeysAreKnown(t *testing.T) {
 		_, known := lookup(name)
 		return known
 	}
+	beginsDefinition := func(name string) bool { return name == "name" || name == "scope" || name == "pause" }
 	files := 0
 	for page, example := range documented.Matches(t, "(?s)```yaml\n(.*?)```", 50) {
 		var names []string
 		for _, match := range topKey.FindAllStringSubmatch(example[1], -1) {
 			names = append(names, match[1])
 		}
-		if !slices.ContainsFunc(names, isKnown) || slices.Contains([]string{"name", "scope", "pause"}, names[0]) {
+		if !slices.ContainsFunc(names, isKnown) || slices.ContainsFunc(names, beginsDefinition) {
 			continue
 		}
 		files++

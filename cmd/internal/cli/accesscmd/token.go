@@ -29,7 +29,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // TokenCommand returns `orrery token` with its subcommands.
@@ -308,7 +307,7 @@ func tokenDeleteCommand() *cobra.Command {
 			revoked, err := c.RevokeTokensBy(cmd.Context(), by)
 			if revoked.LoginsLeft > 0 {
 				return check.Errorf(client.Denied, "tokens deleted: %d, but %s",
-					len(revoked.IDs), store.DescribeLoginLeft(by))
+					len(revoked.IDs), access.DescribeLoginLeft(by))
 			}
 			return output.PrintOnSuccess(cmd, err, fmt.Sprintf("tokens and logins deleted: %d", len(revoked.IDs)))
 		}

@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // ReadSecret reads a secret from file, or from stdin if file is "-". On a terminal it prompts for the "value of" name,
@@ -40,7 +40,7 @@ func ReadSecret(cmd *cobra.Command, name, file string) (string, error) {
 			return "", err
 		}
 	}
-	data, err := io.ReadAll(io.LimitReader(from, 2*actors.MaxSecret+8))
+	data, err := io.ReadAll(io.LimitReader(from, 2*option.MaxSecret+8))
 	if err != nil {
 		return "", err
 	}
@@ -54,9 +54,9 @@ func ReadSecret(cmd *cobra.Command, name, file string) (string, error) {
 	switch {
 	case value == "":
 		return "", exit.Usagef("the value of %s is empty", name)
-	case len(value) > actors.MaxSecret:
+	case len(value) > option.MaxSecret:
 		return "", exit.Usagef(
-			"the value of %s is longer than %d bytes, the maximum for a secret", name, actors.MaxSecret,
+			"the value of %s is longer than %d bytes, the maximum for a secret", name, option.MaxSecret,
 		)
 	case !utf8.ValidString(value):
 		return "", exit.Usagef(

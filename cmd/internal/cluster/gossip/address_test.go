@@ -15,8 +15,8 @@ import (
 
 	"github.com/hashicorp/go-sockaddr"
 
-	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 func TestSplitAddress(t *testing.T) {
@@ -68,13 +68,13 @@ func TestSavePeers(t *testing.T) {
 	dir := t.TempDir()
 	witness.ClosesFiles(t, dir)
 	g := &Gossip{cfg: Config{Name: "self", Remember: filepath.Join(dir, "peers")}}
-	at := func(name, address string, status actors.MemberStatus) Info {
+	at := func(name, address string, status placement.MemberStatus) Info {
 		return Info{Name: name, Address: address, Status: status}
 	}
-	self := at("self", "10.0.0.9:1", actors.MemberAlive)
-	a := at("a", "10.0.0.1:1", actors.MemberAlive)
-	b := at("b", "10.0.0.2:1", actors.MemberAlive)
-	gone := at("a", "10.0.0.1:1", actors.MemberFailed)
+	self := at("self", "10.0.0.9:1", placement.MemberAlive)
+	a := at("a", "10.0.0.1:1", placement.MemberAlive)
+	b := at("b", "10.0.0.2:1", placement.MemberAlive)
+	gone := at("a", "10.0.0.1:1", placement.MemberFailed)
 	for i, c := range []struct {
 		members []Info
 		left    bool

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // frozen is the network of a member that can be suspended: its machine still accepts connections, and
@@ -88,8 +88,8 @@ func TestReturnWhileAnotherIsFrozen(t *testing.T) {
 				}
 				m := t.start("m", 1, joining(others...))
 				for _, o := range others {
-					o.sees("m", 1, actors.MemberAlive)
-					m.sees(o.Self().Name, 1, actors.MemberAlive)
+					o.sees("m", 1, placement.MemberAlive)
+					m.sees(o.Self().Name, 1, placement.MemberAlive)
 				}
 				if err := m.Close(); err != nil {
 					t.Fatal(err)
@@ -106,13 +106,13 @@ func TestReturnWhileAnotherIsFrozen(t *testing.T) {
 					t.Error(err)
 				}
 				for _, o := range others[1:] {
-					o.sees("m", 2, actors.MemberAlive)
+					o.sees("m", 2, placement.MemberAlive)
 				}
 				if took := time.Since(began); took > 2*time.Second {
 					t.Errorf("it took %v", took)
 				}
 				ice.yes.Store(false)
-				f.sees("m", 2, actors.MemberAlive)
+				f.sees("m", 2, placement.MemberAlive)
 			})
 		})
 	}

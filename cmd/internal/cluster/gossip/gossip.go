@@ -21,6 +21,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // label marks every packet and stream, so that serf clusters of other programs are not joined
@@ -344,9 +345,9 @@ func (g *Gossip) Remove(name string) error {
 	switch {
 	case !known:
 		return fmt.Errorf("remove member %q: no such member", name)
-	case m.Status == actors.MemberAlive:
+	case m.Status == placement.MemberAlive:
 		return fmt.Errorf("remove member %q: it is alive: stop it first, or make it leave", name)
-	case m.Status == actors.MemberLeft:
+	case m.Status == placement.MemberLeft:
 		return fmt.Errorf("remove member %q: it has left, and is forgotten within %v", name, tombstone)
 	}
 	if err := g.serf.RemoveFailedNode(name); err != nil {

@@ -30,6 +30,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 	"github.com/orrery-scheduler/orrery/internal/message"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // A pending memberlist ping ends with its own timeout.
@@ -79,7 +80,7 @@ func (m *member) deliver(actor string, msg any) {
 		if update.Incarnation < known.Incarnation {
 			m.t.Errorf("%s: incarnation %d was reported after %d", update.Name, update.Incarnation, known.Incarnation)
 		}
-		if update.Incarnation == known.Incarnation && known.Status == actors.MemberLeft {
+		if update.Incarnation == known.Incarnation && known.Status == placement.MemberLeft {
 			m.t.Errorf("%s: %+v was reported after it had left", update.Name, update)
 		}
 	}
@@ -185,7 +186,7 @@ func until(t testing.TB, what string, ok func() bool) {
 }
 
 // sees waits until both the reports and the member list show a member in that state.
-func (m *member) sees(name string, incarnation uint64, status actors.MemberStatus) {
+func (m *member) sees(name string, incarnation uint64, status placement.MemberStatus) {
 	m.t.Helper()
 	until(m.t, fmt.Sprintf("%s sees %s as %d with status %d", m.Self().Name, name, incarnation, status), func() bool {
 		m.mu.Lock()
@@ -203,7 +204,7 @@ func TestIncarnationsAreReportedInOrder(t *testing.T) {
 	apart(t, func(t *world) {
 		a := t.start("a", 1, nil)
 		b := t.start("b", 1, joining(a))
-		b.sees("a", 1, actors.MemberAlive)
+		b.sees("a", 1, placement.MemberAlive)
 		address := "127.0.0.2:1"
 		for life := uint64(1); life <= 8; life++ {
 			r := t.start("r", life, func(c *gossip.Config) {
@@ -215,7 +216,7 @@ func TestIncarnationsAreReportedInOrder(t *testing.T) {
 				address = fmt.Sprintf("127.0.0.2:%d", life)
 			}
 			if life%2 == 0 { // else it is gone before others notice
-				a.sees("r", life, actors.MemberAlive)
+				a.sees("r", life, placement.MemberAlive)
 			}
 			r.SetInternal("x", fmt.Sprint(life))
 			if life%4 == 0 {
@@ -229,9 +230,9 @@ func TestIncarnationsAreReportedInOrder(t *testing.T) {
 			}
 		}
 		r := t.start("r", 9, joining(a))
-		a.sees("r", 9, actors.MemberAlive)
-		b.sees("r", 9, actors.MemberAlive)
-		r.sees("b", 1, actors.MemberAlive)
+		a.sees("r", 9, placement.MemberAlive)
+		b.sees("r", 9, placement.MemberAlive)
+		r.sees("b", 1, placement.MemberAlive)
 	})
 }
 
@@ -255,7 +256,7 @@ func TestMembersFindEachOther(t *testing.T) {
 		}
 		for _, m := range all {
 			for i := range 5 {
-				m.sees(fmt.Sprintf("m%d", i), uint64(100+i), actors.MemberAlive)
+				m.sees(fmt.Sprintf("m%d", i), uint64(100+i), placement.MemberAlive)
 			}
 			until(t, "Changed is called", func() bool { m.mu.Lock(); defer m.mu.Unlock(); return m.changed > 0 })
 		}
@@ -296,8 +297,8 @@ func TestJoinOverSockets(t *testing.T) {
 	w := &world{t, network.System()}
 	a := w.start("a", 1, nil)
 	b := w.start("b", 1, joining(a))
-	a.sees("b", 1, actors.MemberAlive)
-	b.sees("a", 1, actors.MemberAlive)
+	a.sees("b", 1, placement.MemberAlive)
+	b.sees("a", 1, placement.MemberAlive)
 }
 
 func TestCrashLeaveAndReturn(t *testing.T) {
@@ -307,18 +308,18 @@ func TestCrashLeaveAndReturn(t *testing.T) {
 		c := t.start("c", 1, joining(a))
 		for _, m := range []*member{a, b, c} {
 			for _, name := range []string{"a", "b", "c"} {
-				m.sees(name, 1, actors.MemberAlive)
+				m.sees(name, 1, placement.MemberAlive)
 			}
 		}
 		if err := c.Close(); err != nil { // as a crash
 			t.Fatal(err)
 		}
-		a.sees("c", 1, actors.MemberFailed)
-		b.sees("c", 1, actors.MemberFailed)
+		a.sees("c", 1, placement.MemberFailed)
+		b.sees("c", 1, placement.MemberFailed)
 
 		c = t.start("c", 2, joining(a)) // on another port
-		a.sees("c", 2, actors.MemberAlive)
-		b.sees("c", 2, actors.MemberAlive)
+		a.sees("c", 2, placement.MemberAlive)
+		b.sees("c", 2, placement.MemberAlive)
 		until(t, "b knows the new address of c", func() bool {
 			info, _ := b.Member("c")
 			return info.Address == c.address()
@@ -326,15 +327,15 @@ func TestCrashLeaveAndReturn(t *testing.T) {
 
 		c.Leave()
 		c.Leave() // idempotent
-		a.sees("c", 2, actors.MemberLeft)
-		b.sees("c", 2, actors.MemberLeft)
+		a.sees("c", 2, placement.MemberLeft)
+		b.sees("c", 2, placement.MemberLeft)
 		if err := c.Close(); err != nil {
 			t.Fatal(err)
 		}
 		c = t.start("c", 3, joining(b))
-		a.sees("c", 3, actors.MemberAlive)
-		b.sees("c", 3, actors.MemberAlive)
-		c.sees("a", 1, actors.MemberAlive)
+		a.sees("c", 3, placement.MemberAlive)
+		b.sees("c", 3, placement.MemberAlive)
+		c.sees("a", 1, placement.MemberAlive)
 	})
 }
 
@@ -380,7 +381,7 @@ func TestLeaveWhileJoining(t *testing.T) {
 	apart(t, func(t *world) {
 		a := t.start("a", 1, nil)
 		b := t.start("b", 1, joining(a))
-		a.sees("b", 1, actors.MemberAlive) // members that join later do not learn of those that left
+		a.sees("b", 1, placement.MemberAlive) // members that join later do not learn of those that left
 		join := func(name string) (*member, *held) {
 			slow := &held{Network: t.net, waits: make(chan struct{}), released: make(chan struct{})}
 			c := t.start(name, 1, func(c *gossip.Config) {
@@ -419,21 +420,21 @@ func TestReturnElsewhereBeforeTheFailureIsNoticed(t *testing.T) {
 		b := t.start("b", 1, joining(a))
 		c := t.start("c", 1, joining(a))
 		for life := uint64(2); life < 12; life++ { // it depends on chance how long the failure goes unnoticed
-			a.sees("c", life-1, actors.MemberAlive)
-			b.sees("c", life-1, actors.MemberAlive)
+			a.sees("c", life-1, placement.MemberAlive)
+			b.sees("c", life-1, placement.MemberAlive)
 			if err := c.Close(); err != nil {
 				t.Fatal(err)
 			}
 			c = t.start("c", life, joining(a))
 			for _, m := range []*member{a, b} {
-				m.sees("c", life, actors.MemberAlive)
+				m.sees("c", life, placement.MemberAlive)
 				until(t, "the new address of c", func() bool {
 					info, _ := m.Member("c")
 					return info.Address == c.address()
 				})
 			}
-			c.sees("a", 1, actors.MemberAlive)
-			c.sees("b", 1, actors.MemberAlive)
+			c.sees("a", 1, placement.MemberAlive)
+			c.sees("b", 1, placement.MemberAlive)
 			c.mu.Lock()
 			if len(c.failures) > 0 {
 				t.Error(c.failures)
@@ -455,8 +456,8 @@ func TestNameTakenTwice(t *testing.T) {
 				for i := range others {
 					w := t.start(fmt.Sprint("w", i), 1, joining(a))
 					witnesses = append(witnesses, w)
-					w.sees("a", 5, actors.MemberAlive)
-					a.sees(fmt.Sprint("w", i), 1, actors.MemberAlive)
+					w.sees("a", 5, placement.MemberAlive)
+					a.sees(fmt.Sprint("w", i), 1, placement.MemberAlive)
 				}
 				life := uint64(6) // without other members, the older one wins
 				if others > 0 {
@@ -486,7 +487,7 @@ func TestNameTakenTwice(t *testing.T) {
 				// The first member that the second one contacts does not accept it either.
 				late := t.start("late", 1, joining(second))
 				if others > 0 {
-					late.sees("w0", 1, actors.MemberAlive)
+					late.sees("w0", 1, placement.MemberAlive)
 				}
 				second.Leave() // must not count as a leave of the first
 				if err := second.Close(); err != nil {
@@ -494,14 +495,14 @@ func TestNameTakenTwice(t *testing.T) {
 				}
 				for _, w := range append(witnesses, late) {
 					if w != late || others > 0 { // else it has met nobody
-						w.sees("a", 5, actors.MemberAlive)
+						w.sees("a", 5, placement.MemberAlive)
 					}
 					w.mu.Lock()
 					if len(w.failures) > 0 {
 						t.Error(w.failures)
 					}
 					for _, update := range w.order {
-						if update.Name == "a" && (update.Incarnation != 5 || update.Status != actors.MemberAlive) {
+						if update.Name == "a" && (update.Incarnation != 5 || update.Status != placement.MemberAlive) {
 							t.Errorf("%s received %+v", w.Self().Name, update)
 						}
 					}
@@ -526,7 +527,7 @@ func TestTagsChange(t *testing.T) {
 	apart(t, func(t *world) {
 		a := t.start("a", 1, func(c *gossip.Config) { c.Tags = map[string]string{"old": "1"} })
 		b := t.start("b", 1, joining(a))
-		b.sees("a", 1, actors.MemberAlive)
+		b.sees("a", 1, placement.MemberAlive)
 		const itself = "port:6868 region:global role:%s rpc_addr:127.0.0.1:6868 version:1]"
 		reported := func(m *member, tags string) func() bool {
 			return func() bool {
@@ -609,7 +610,7 @@ func TestTagsChange(t *testing.T) {
 		}
 		until(t, "b sees a long tag", func() bool { info, _ := b.Member("a"); return len(info.Tags["role"]) > 100 })
 		a.Leave()
-		b.sees("a", 1, actors.MemberLeft)
+		b.sees("a", 1, placement.MemberLeft)
 	})
 }
 
@@ -709,8 +710,8 @@ func TestWrongKeyCannotJoin(t *testing.T) {
 			}
 		}
 		b := t.start("b", 1, joining(a))
-		a.sees("b", 1, actors.MemberAlive)
-		b.sees("a", 1, actors.MemberAlive)
+		a.sees("b", 1, placement.MemberAlive)
+		b.sees("a", 1, placement.MemberAlive)
 		for _, m := range []*member{other, open} { // they tried, as b did
 			until(t, "the member with the wrong key learns why it cannot join", func() bool {
 				return strings.Contains(fmt.Sprint(m.Unanswered()), "a different encrypt secret")
@@ -738,16 +739,16 @@ func TestRemembersOthers(t *testing.T) {
 		a := t.start("a", 1, nil)
 		remembering := func(c *gossip.Config) { c.Remember = file }
 		b := t.start("b", 1, func(c *gossip.Config) { joining(a)(c); remembering(c) })
-		b.sees("a", 1, actors.MemberAlive)
-		a.sees("b", 1, actors.MemberAlive)
+		b.sees("a", 1, placement.MemberAlive)
+		a.sees("b", 1, placement.MemberAlive)
 		if err := b.Close(); err != nil {
 			t.Fatal(err)
 		}
 		b = t.start("b", 2, remembering)
-		b.sees("a", 1, actors.MemberAlive)
-		a.sees("b", 2, actors.MemberAlive)
+		b.sees("a", 1, placement.MemberAlive)
+		a.sees("b", 2, placement.MemberAlive)
 		b.Leave()
-		a.sees("b", 2, actors.MemberLeft)
+		a.sees("b", 2, placement.MemberLeft)
 		if err := b.Close(); err != nil {
 			t.Fatal(err)
 		}
@@ -763,7 +764,7 @@ func TestRemove(t *testing.T) {
 		b := t.start("b", 1, joining(a))
 		c := t.start("c", 1, joining(a))
 		for _, m := range []*member{a, b} {
-			m.sees("c", 1, actors.MemberAlive)
+			m.sees("c", 1, placement.MemberAlive)
 		}
 		if err := a.Remove("c"); err == nil || !strings.Contains(err.Error(), "alive") {
 			t.Errorf("a living member is removed: %v", err)
@@ -774,8 +775,8 @@ func TestRemove(t *testing.T) {
 		if err := c.Close(); err != nil {
 			t.Fatal(err)
 		}
-		a.sees("c", 1, actors.MemberFailed)
-		b.sees("c", 1, actors.MemberFailed)
+		a.sees("c", 1, placement.MemberFailed)
+		b.sees("c", 1, placement.MemberFailed)
 		if err := a.Remove("c"); err != nil {
 			t.Fatal(err)
 		}
@@ -784,13 +785,13 @@ func TestRemove(t *testing.T) {
 		}
 		// A removal by others is not mistaken for a voluntary leave.
 		a.mu.Lock()
-		if a.latest["c"].Status != actors.MemberFailed {
+		if a.latest["c"].Status != placement.MemberFailed {
 			t.Errorf("the Roster received %+v", a.latest["c"])
 		}
 		a.mu.Unlock()
 		t.start("c", 2, joining(a))
-		a.sees("c", 2, actors.MemberAlive)
-		b.sees("c", 2, actors.MemberAlive)
+		a.sees("c", 2, placement.MemberAlive)
+		b.sees("c", 2, placement.MemberAlive)
 	})
 }
 
@@ -858,7 +859,7 @@ func TestAskedOnceFoundByOthers(t *testing.T) {
 			c.RetryJoin = []string{"127.0.0.3"}
 		})
 		until(t, "b has asked all", b.Asked)
-		b.sees("a", 1, actors.MemberAlive)
+		b.sees("a", 1, placement.MemberAlive)
 	})
 }
 
@@ -869,8 +870,8 @@ func TestIntroduce(t *testing.T) {
 		a, b := t.start("a", 1, nil), t.start("b", 1, at)
 		a.Introduce("b") // an unknown member
 		c := t.start("c", 1, joining(a, b))
-		a.sees("b", 1, actors.MemberAlive)
-		a.sees("c", 1, actors.MemberAlive)
+		a.sees("b", 1, placement.MemberAlive)
+		a.sees("c", 1, placement.MemberAlive)
 		if err := b.Close(); err != nil {
 			t.Fatal(err)
 		}
@@ -880,7 +881,7 @@ func TestIntroduce(t *testing.T) {
 		if _, knows := b.Member("a"); !knows {
 			t.Error("b does not know a")
 		}
-		c.sees("b", 2, actors.MemberAlive)
+		c.sees("b", 2, placement.MemberAlive)
 	})
 }
 
@@ -909,7 +910,7 @@ func TestGivesUpAfterRetryMax(t *testing.T) {
 		if text := failed(m); !strings.Contains(text, "127.0.0.2:1") || !strings.Contains(text, "retry-join") {
 			t.Errorf("it gives up with %s", text)
 		}
-		joined.sees("other", 1, actors.MemberAlive)
+		joined.sees("other", 1, placement.MemberAlive)
 		if err := other.Close(); err != nil {
 			t.Fatal(err)
 		}
@@ -989,8 +990,8 @@ func TestSocketsThatFailForAWhile(t *testing.T) {
 	apart(t, func(t *world) {
 		a := t.start("a", 1, func(c *gossip.Config) { c.Network = &broken{t.net, time.Now().Add(10 * time.Second)} })
 		b := t.start("b", 1, joining(a))
-		a.sees("b", 1, actors.MemberAlive)
-		b.sees("a", 1, actors.MemberAlive)
+		a.sees("b", 1, placement.MemberAlive)
+		b.sees("a", 1, placement.MemberAlive)
 	})
 }
 

@@ -16,8 +16,8 @@ import (
 	"github.com/hashicorp/go-multierror"
 	"github.com/hashicorp/memberlist"
 
-	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/discover"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 const (
@@ -199,7 +199,7 @@ func (g *Gossip) Asked() bool {
 	defer g.mu.Unlock()
 	known := 0
 	for _, m := range g.members {
-		if m.Name != g.cfg.Name && m.Status == actors.MemberAlive {
+		if m.Name != g.cfg.Name && m.Status == placement.MemberAlive {
 			known++
 		}
 	}
@@ -355,7 +355,7 @@ func (g *Gossip) savePeers(members []Info) {
 	var text bytes.Buffer
 	n := 0
 	for _, m := range members {
-		if m.Name != g.cfg.Name && m.Status == actors.MemberAlive && n < maxRemembered {
+		if m.Name != g.cfg.Name && m.Status == placement.MemberAlive && n < maxRemembered {
 			text.WriteString(m.Address + "\n")
 			n++
 		}

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // A server that accepts its tags can also set every mark later, and can restart with its cluster id.
@@ -35,7 +35,7 @@ func TestLongestTagsLeaveSpaceForMarks(t *testing.T) {
 		return len(info.Tags["role"]) == most && info.Cluster == cluster && info.Internal["drain"] == "1"
 	})
 	a.Leave()
-	b.sees("a", 1, actors.MemberLeft)
+	b.sees("a", 1, placement.MemberLeft)
 	w.start("c", 2, func(c *gossip.Config) {
 		c.Server = true
 		c.Tags = tags

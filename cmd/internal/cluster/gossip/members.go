@@ -27,7 +27,7 @@ type Info struct {
 	Address     string // for gossip, ip:port
 	RPC         string // host:port; "" is not known
 	Incarnation uint64
-	Status      actors.MemberStatus // alive, failed or left
+	Status      placement.MemberStatus // alive, failed or left
 	Server      bool
 	Expect      int
 	Cluster     string            // a server's cluster id; "": none yet, or not reported
@@ -67,9 +67,9 @@ func infoOf(m serf.Member) (info Info, ok bool) {
 	info.Tags, info.Internal = tagsOf(m.Tags)
 	switch m.Status { // else it is alive, also while it is leaving
 	case serf.StatusFailed:
-		info.Status = actors.MemberFailed
+		info.Status = placement.MemberFailed
 	case serf.StatusLeft:
-		info.Status = actors.MemberLeft
+		info.Status = placement.MemberLeft
 	}
 	return info, true
 }
@@ -77,15 +77,15 @@ func infoOf(m serf.Member) (info Info, ok bool) {
 // older reports whether an update of a member is older than what is known.
 func older(update, known Info) bool {
 	return update.Incarnation < known.Incarnation ||
-		(update.Incarnation == known.Incarnation && known.Status == actors.MemberLeft)
+		(update.Incarnation == known.Incarnation && known.Status == placement.MemberLeft)
 }
 
 // unconfirmed reports whether the others have not accepted the member's name yet.
-func (i Info) unconfirmed() bool { return i.Internal[newTag] != "" && i.Status != actors.MemberLeft }
+func (i Info) unconfirmed() bool { return i.Internal[newTag] != "" && i.Status != placement.MemberLeft }
 
 // whileUnconfirmed returns what is reported about a member while the next incarnation with its name is unconfirmed.
 func (i Info) whileUnconfirmed(next Info) Info {
-	if i.Status == actors.MemberAlive {
+	if i.Status == placement.MemberAlive {
 		i.Status = next.Status
 	}
 	return i
@@ -119,7 +119,7 @@ func (g *Gossip) Claim(name string) placement.Claim {
 	if !listed {
 		return placement.NoClaim
 	}
-	return placement.ClaimOf(false, info.Status == actors.MemberLeft)
+	return placement.ClaimOf(false, info.Status == placement.MemberLeft)
 }
 
 // Self returns this member as others see it.
@@ -165,7 +165,7 @@ func (g *Gossip) adopt(list []serf.Member) {
 			continue
 		}
 		self := m.Name == g.cfg.Name
-		if !self && info.Status == actors.MemberAlive {
+		if !self && info.Status == placement.MemberAlive {
 			g.alive = append(g.alive, info.Address)
 		}
 		known, had := g.members[m.Name]
@@ -204,8 +204,8 @@ func (g *Gossip) report() {
 	for _, info := range before {
 		changed = true
 		g.cfg.Log.Info("member forgotten", "member", info.Name)
-		if info.Status == actors.MemberAlive { // it failed and was forgotten between two reads
-			info.Status = actors.MemberFailed
+		if info.Status == placement.MemberAlive { // it failed and was forgotten between two reads
+			info.Status = placement.MemberFailed
 			g.cfg.Deliver(actors.RosterName, actors.MemberChanged{Member: info.member()})
 		}
 		g.cfg.Deliver(actors.RosterName, message.MemberForgotten{Name: info.Name})
@@ -231,15 +231,15 @@ func (g *Gossip) logChange(info, known Info, had bool) {
 	}
 	what, level := "member changed", slog.LevelInfo
 	switch {
-	case info.Status == actors.MemberLeft:
+	case info.Status == placement.MemberLeft:
 		what = "member left"
-	case info.Status == actors.MemberFailed:
+	case info.Status == placement.MemberFailed:
 		what, level = "member failed", slog.LevelWarn
 	case !had:
 		what = "member joined"
 	case known.Incarnation != info.Incarnation:
 		what = "member restarted"
-	case known.Status != actors.MemberAlive:
+	case known.Status != placement.MemberAlive:
 		what = "member is back"
 	}
 	g.cfg.Log.Log(g.ctx, level, what, "member", info.Name, "address", info.Address, "incarnation", info.Incarnation)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/internal/message"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // of returns serf's record of an incarnation of a member.
@@ -94,10 +95,10 @@ func TestStaleUpdatesAreIgnored(t *testing.T) {
 			var reported []string
 			var lines bytes.Buffer
 			changed := 0
-			words := map[actors.MemberStatus]string{
-				actors.MemberAlive:  "alive",
-				actors.MemberFailed: "failed",
-				actors.MemberLeft:   "left",
+			words := map[placement.MemberStatus]string{
+				placement.MemberAlive:  "alive",
+				placement.MemberFailed: "failed",
+				placement.MemberLeft:   "left",
 			}
 			g := &Gossip{
 				ctx: context.Background(), members: map[string]Info{}, rejoin: make(chan struct{}, 1),
@@ -184,7 +185,7 @@ func encodeTags(t *testing.T, tags map[string]string) []byte {
 
 // An empty member list counts only once all addresses were tried and all members found are confirmed.
 func TestAsked(t *testing.T) {
-	other := map[string]Info{"self": {Name: "self"}, "m": {Name: "m", Status: actors.MemberAlive}}
+	other := map[string]Info{"self": {Name: "self"}, "m": {Name: "m", Status: placement.MemberAlive}}
 	for name, test := range map[string]struct {
 		g    *Gossip
 		want bool

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/serf/serf"
 
-	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // A member of an earlier release sends no role tag unless its user set one.
@@ -91,10 +91,10 @@ func TestTagsRoundTrip(t *testing.T) {
 			t.Errorf("a server that expects %d says %q, want %q", expect, got, says)
 		}
 	}
-	for status, is := range map[serf.MemberStatus]actors.MemberStatus{
-		serf.StatusAlive:   actors.MemberAlive,
-		serf.StatusLeaving: actors.MemberAlive,
-		serf.StatusFailed:  actors.MemberFailed,
+	for status, is := range map[serf.MemberStatus]placement.MemberStatus{
+		serf.StatusAlive:   placement.MemberAlive,
+		serf.StatusLeaving: placement.MemberAlive,
+		serf.StatusFailed:  placement.MemberFailed,
 	} {
 		got, ok := infoOf(serf.Member{
 			Name: "s1", Addr: net.IPv4(10, 0, 0, 1), Port: 8946, Tags: c.own(want.RPC, "6868"), Status: status,

@@ -201,7 +201,7 @@ func (w *Worker) postSelf() {
 	self := actors.Member{
 		Name:        w.cfg.Name,
 		Incarnation: w.cfg.Incarnation,
-		Status:      actors.MemberAlive,
+		Status:      placement.MemberAlive,
 		Tags:        w.remote.WithTags(w.profile.Tags),
 	}
 	w.cfg.Post(actors.RosterName, actors.MemberChanged{Member: self})

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 const (
@@ -115,7 +116,7 @@ func (s *server) forget(ended *conn) {
 		return
 	}
 	if s.view != nil {
-		s.post(actors.MemberFailed)
+		s.post(placement.MemberFailed)
 	}
 	s.conn = nil
 	s.view = nil
@@ -136,7 +137,7 @@ func (s *server) adaptPing(c *conn, why error) {
 }
 
 // post reports the server to the Roster. The worker's lock must be held.
-func (s *server) post(status actors.MemberStatus) {
+func (s *server) post(status placement.MemberStatus) {
 	m := actors.Member{
 		Name:        s.name,
 		Incarnation: s.view.Incarnation,
@@ -163,7 +164,7 @@ func (s *server) receiveState(state []byte) error {
 	}
 	s.view = &v
 	w.adopt(v)
-	s.post(actors.MemberAlive)
+	s.post(placement.MemberAlive)
 	return nil
 }
 

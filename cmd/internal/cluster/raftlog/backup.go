@@ -109,7 +109,7 @@ func (t Terms) options(backup *store.State, cluster string) (with restore.Option
 }
 
 // adapt adapts a backup to the state that as describes. After an error, the backup must not be used.
-func (t Terms) adapt(backup *store.State, as store.Raised, with restore.Options) (done store.Restoration, err error) {
+func (t Terms) adapt(backup *store.State, as store.Raised, with restore.Options) (done restore.Result, err error) {
 	as.Floor = t.now()
 	as.SkipMissed = !t.RunMissed
 	as.With = with
@@ -124,7 +124,7 @@ func (t Terms) adapt(backup *store.State, as store.Raised, with restore.Options)
 // The error is Invalid if the snapshot is corrupt or of a newer format or version, Conflict if
 // the cluster does not suit the terms, and Unavailable for other failures that changed nothing.
 // Unknown means that the state may or may not have been replaced.
-func (l *Log) Restore(ctx context.Context, r io.Reader, terms Terms) (done store.Restoration, err error) {
+func (l *Log) Restore(ctx context.Context, r io.Reader, terms Terms) (done restore.Result, err error) {
 	const what = "restore the state"
 	if !l.replacing.CompareAndSwap(false, true) { // two would choose the same index
 		return done, check.Errorf(check.Unavailable, "%s: another restore is in progress", what)
@@ -205,27 +205,27 @@ func restorable(state *store.State) (*raft.SnapshotMeta, *bytes.Buffer) {
 }
 
 // PlanRestore returns what Restore would do now, and changes nothing. Its errors are those of Restore.
-func (l *Log) PlanRestore(ctx context.Context, r io.Reader, terms Terms) (store.Restoration, error) {
+func (l *Log) PlanRestore(ctx context.Context, r io.Reader, terms Terms) (restore.Result, error) {
 	const what = "plan a restore"
 	if !l.replacing.CompareAndSwap(false, true) { // each needs the memory of two states
-		return store.Restoration{}, check.Errorf(check.Unavailable, "%s: another restore is in progress", what)
+		return restore.Result{}, check.Errorf(check.Unavailable, "%s: another restore is in progress", what)
 	}
 	defer l.replacing.Store(false)
 	backup, _, err := l.readBackup(what, r)
 	if err != nil {
-		return store.Restoration{}, err
+		return restore.Result{}, err
 	}
 	defer backup.Close()
 	with, err := terms.options(backup, l.Cluster())
 	if err != nil {
-		return store.Restoration{}, err
+		return restore.Result{}, err
 	}
 	if _, err := terms.wait(backup, with); err != nil {
-		return store.Restoration{}, err
+		return restore.Result{}, err
 	}
 	as, err := l.readCurrent(ctx, what)
 	if err != nil {
-		return store.Restoration{}, err
+		return restore.Result{}, err
 	}
 	as.Index, as.Term = backup.Index(), backup.Term()
 	return terms.adapt(backup, as, with)

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/orrery-scheduler/orrery/internal/clusterid"
+	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -20,7 +21,7 @@ type Recovery struct {
 	Plan func(ctx context.Context, state *store.State) *store.Raised
 
 	// Done is called with the effects once this server has stored the adapted state.
-	Done func(store.Restoration)
+	Done func(restore.Result)
 }
 
 // adaptAgainAfter is the pause after a failure, such as a full disk. Each try reads the archive.

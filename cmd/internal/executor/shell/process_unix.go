@@ -20,7 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
-	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/system"
 	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
@@ -102,7 +102,7 @@ func startReaper(ctx context.Context, system platform.System) (*reaper, error) {
 // the starting thread ends. prepare sets what child processes inherit from it.
 func starter(starts <-chan *startRequest, prepare func()) {
 	runtime.LockOSThread()
-	host.ResetTimers()
+	system.ResetTimers()
 	prepare()
 	for s := range starts {
 		var err error

@@ -28,7 +28,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
-	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/system"
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -196,10 +196,10 @@ func (s *Supervisor) recordGroup(fence execution.Fence, pgid int) {
 // bootID identifies this boot of the machine, as process ids are only valid until the
 // next.
 func bootID() string {
-	if start := host.BootID(); start != "" {
+	if start := system.BootID(); start != "" {
 		return start
 	}
-	return "up since " + time.Now().Add(-host.Boot()).Truncate(10*time.Minute).UTC().Format(time.RFC3339)
+	return "up since " + time.Now().Add(-system.Boot()).Truncate(10*time.Minute).UTC().Format(time.RFC3339)
 }
 
 // sameBoot compares such identifiers. Earlier releases only used the kernel's boot id.

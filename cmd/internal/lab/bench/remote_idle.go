@@ -17,6 +17,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/link"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
 	sockets "github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/system"
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/placement"
@@ -66,7 +67,7 @@ func runIdleWorker(ctx context.Context, name, address, token string, fail func(e
 		Executor: actors.ExecutorBoot{
 			Slots:     slots,
 			Executors: executors,
-			Start:     host.BootID(),
+			Start:     system.BootID(),
 			Resources: map[string]int64{placement.ResourceCPU: 2, placement.ResourceMemory: 1 << 30},
 		},
 		Roster: actors.RosterBoot{Member: actors.Member{Name: name, Incarnation: 1}},

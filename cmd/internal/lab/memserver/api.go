@@ -6,12 +6,12 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -70,7 +70,7 @@ func (b backend) Spool() output.Spool { return b.server.Output.Reader() }
 
 func (backend) Members() []api.Member {
 	m := api.Member{Name: Name, ID: Name, Server: true, Slots: slots, Executors: executors}
-	m.SetStatus(actors.MemberAlive)
+	m.SetStatus(placement.MemberAlive)
 	return []api.Member{m}
 }
 

@@ -17,7 +17,6 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/cause"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/durable"
 	"github.com/orrery-scheduler/orrery/internal/lineage"
@@ -106,7 +105,7 @@ func (d *Dir) follow(h home, kept []uint64, now time.Time) (uint64, error) {
 }
 
 // latest returns as many incarnations as a member remembers.
-func latest(all []uint64) []uint64 { return all[max(0, len(all)-actors.MaxLineage):] }
+func latest(all []uint64) []uint64 { return all[max(0, len(all)-lineage.MaxRemembered):] }
 
 // Lineage returns the latest incarnations that ran in the directory since it came here, ascending. The slice must not
 // be modified.

@@ -16,10 +16,10 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/orrery-scheduler/orrery/actors"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/disk"
+	"github.com/orrery-scheduler/orrery/internal/lineage"
 )
 
 func TestMain(m *testing.M) {
@@ -69,14 +69,14 @@ func TestIncarnationGrows(t *testing.T) {
 func TestLineageHasTheLatestIncarnations(t *testing.T) {
 	dir := t.TempDir()
 	var all []uint64
-	for range actors.MaxLineage + 2 {
+	for range lineage.MaxRemembered + 2 {
 		r := open(t, dir)
 		incarnation, err := r.Incarnation(time.Unix(1_800_000_000, 0))
 		if err != nil {
 			t.Fatal(err)
 		}
 		all = append(all, incarnation)
-		if want := all[max(0, len(all)-actors.MaxLineage):]; !slices.Equal(r.Lineage(), want) {
+		if want := all[max(0, len(all)-lineage.MaxRemembered):]; !slices.Equal(r.Lineage(), want) {
 			t.Fatalf("lineage %v, want %v", r.Lineage(), want)
 		}
 		if err := r.Close(); err != nil {

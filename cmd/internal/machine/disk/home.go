@@ -8,7 +8,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/system"
 	"github.com/orrery-scheduler/orrery/internal/lineage"
 )
 
@@ -82,6 +82,6 @@ func (d *Dir) Origin() lineage.Origin {
 		Earlier: all[:len(all)-1],
 		Moved:   d.home.Moved,
 		Boot:    d.place.Boot(),
-		Uptime:  host.Boot(),
+		Uptime:  system.Boot(),
 	}
 }

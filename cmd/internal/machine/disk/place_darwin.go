@@ -5,13 +5,13 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/system"
 	"github.com/orrery-scheduler/orrery/internal/lineage"
 )
 
 // placeOf returns where a file is.
 func placeOf(path string) lineage.Place {
-	p := lineage.Place{Start: host.BootID()}
+	p := lineage.Place{Start: system.BootID()}
 	var stat unix.Stat_t
 	if unix.Stat(path, &stat) == nil {
 		p.Inode = fmt.Sprint(stat.Ino)

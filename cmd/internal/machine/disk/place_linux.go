@@ -8,14 +8,14 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/system"
 	"github.com/orrery-scheduler/orrery/internal/lineage"
 )
 
 // placeOf returns where a file is.
 func placeOf(path string) lineage.Place {
 	p := lineage.Place{
-		Start:     host.BootID(),
+		Start:     system.BootID(),
 		MachineID: readLine("/etc/machine-id"),
 		Board:     readLine("/sys/class/dmi/id/product_uuid"), // only root may
 		Cards:     networkCards(),

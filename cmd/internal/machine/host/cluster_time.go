@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/system"
 )
 
 // ClusterTime returns the time by which the leader's actors work, or zero if they have none. It is valid only while
@@ -13,7 +14,7 @@ func (h *Host) ClusterTime() time.Time {
 	if clock == nil {
 		return time.Time{}
 	}
-	return clock.At(Boot())
+	return clock.At(system.Boot())
 }
 
 // noteClock keeps the clock that a message gives to an actor of the leader.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/system"
 )
 
 func TestClusterTimeFollowsTheLeadersActors(t *testing.T) {
@@ -17,8 +18,8 @@ func TestClusterTimeFollowsTheLeadersActors(t *testing.T) {
 		want time.Time
 	}{
 		{actors.Start{}, time.Time{}},
-		{actors.LeadershipGained{Wall: first, Boot: Boot()}, first},
-		{actors.ClockSet{Clock: actors.Clock{Wall: stepped, Boot: Boot()}}, stepped},
+		{actors.LeadershipGained{Wall: first, Boot: system.Boot()}, first},
+		{actors.ClockSet{Clock: actors.Clock{Wall: stepped, Boot: system.Boot()}}, stepped},
 		{actors.LeadershipGained{}, time.Time{}},
 	} {
 		h.Post(actors.DispatcherName, c.msg)

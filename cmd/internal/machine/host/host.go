@@ -18,6 +18,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/actors/hosting"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/system"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -43,7 +45,7 @@ type Config struct {
 	// Now is the wall clock of the actors; nil: the system's.
 	Now func() time.Time
 
-	// Boot is the boot clock of the actors; nil: [Boot].
+	// Boot is the boot clock of the actors; nil: [system.Boot].
 	Boot func() time.Duration
 
 	// Chance and Knob implement those of [actors.Env] in a simulation; nil means always false.
@@ -78,7 +80,7 @@ func New(cfg Config) *Host {
 		cfg.Now = time.Now
 	}
 	if cfg.Boot == nil {
-		cfg.Boot = Boot
+		cfg.Boot = system.Boot
 	}
 	h := &Host{
 		cfg:     cfg,
@@ -113,7 +115,7 @@ func (h *Host) Start(ports actors.Ports) error {
 	for _, a := range all(ports) {
 		e := &env{host: h, actor: a.Name}
 		pid, err := h.root.SpawnNamed(
-			actors.Props(func() actors.Actor { return guarded{h, a.Name, a.New(e)} }, actor.WithDispatcher(h.pool)),
+			hosting.Props(func() actors.Actor { return guarded{h, a.Name, a.New(e)} }, actor.WithDispatcher(h.pool)),
 			a.Name,
 		)
 		if err != nil {

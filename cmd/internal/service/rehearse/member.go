@@ -252,13 +252,13 @@ func (w *world) roster(m *member, msg any) {
 
 // info returns what other members know about a member.
 func (m *member) info() actors.Member {
-	status := actors.MemberAlive
+	status := placement.MemberAlive
 	switch m.presence {
 	case present:
 	case gone:
-		status = actors.MemberLeft
+		status = placement.MemberLeft
 	default:
-		status = actors.MemberFailed
+		status = placement.MemberFailed
 	}
 	return actors.Member{
 		Name:        m.Name,

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -117,7 +117,7 @@ func (r *Reporter) forgottenMembers(c *gateway.Client, m memory) (all []api.Memb
 		}
 		if !deleted {
 			member := api.Member{Name: name, ID: name, Server: seen.Server, Tags: seen.Tags, Executors: seen.Executors}
-			member.SetStatus(actors.MemberFailed)
+			member.SetStatus(placement.MemberFailed)
 			all = append(all, member)
 		}
 	}

@@ -7,12 +7,12 @@ import (
 	"runtime/metrics"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/system"
 )
 
 // tuneRuntime adjusts the timers and the garbage collector for a long-running process: an agent or a supervisor.
 func tuneRuntime() {
-	host.RelaxTimers()
+	system.RelaxTimers()
 	paceCollector()
 }
 

@@ -1,6 +1,6 @@
 //go:build !unix && !wasip1
 
-package host
+package system
 
 import "time"
 

@@ -1,6 +1,6 @@
 //go:build !linux
 
-package host
+package system
 
 // RelaxTimers does nothing: only Linux has timer slack.
 func RelaxTimers() {}

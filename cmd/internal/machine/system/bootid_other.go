@@ -1,6 +1,6 @@
 //go:build !linux && !darwin && !wasip1
 
-package host
+package system
 
 // BootID returns "": this platform cannot identify a boot.
 func BootID() string { return "" }

@@ -3,12 +3,8 @@ package actors
 import (
 	"slices"
 
-	"github.com/asynkron/protoactor-go/actor"
-
 	"github.com/orrery-scheduler/orrery/store"
 )
-
-// Only this file depends on the actor library, and says which actors run where.
 
 // Ports are the interfaces that a member's actors need from their host, the simulator or the
 // agent.
@@ -77,23 +73,4 @@ func (p Ports) Actors() []Named {
 		return &Store{env: env, log: p.Log, state: p.State, diverged: p.Diverged != 0, hasArchiver: p.Archive != nil}
 	}})
 	return append(servers, everywhere...)
-}
-
-// Props wraps an actor for protoactor. The host chooses the supervision and must fail fast: a
-// panic means a bug, which a restart with fresh state would hide. The member must end.
-func Props(newActor func() Actor, opts ...actor.PropsOption) *actor.Props {
-	return actor.PropsFromProducer(func() actor.Actor { return hosted{newActor()} }, opts...)
-}
-
-// hosted adapts an Actor to protoactor.
-type hosted struct{ actor Actor }
-
-// Receive forwards all messages except protoactor's own: the host manages the actor's life
-// cycle.
-func (h hosted) Receive(c actor.Context) {
-	switch msg := c.Message().(type) {
-	case *actor.Started, *actor.Stopping, *actor.Stopped, *actor.Restarting:
-	default:
-		h.actor.Receive(msg)
-	}
 }

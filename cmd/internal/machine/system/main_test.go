@@ -1,0 +1,3 @@
+package system
+
+import _ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
