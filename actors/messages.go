@@ -40,14 +40,6 @@ type StampedAhead = actor.StampedAhead
 // ClockSet gives the cluster's time to an actor of the leader. From the Store.
 type ClockSet = actor.ClockSet
 
-// ClockBad and ClockGood are never sent.
-//
-// Deprecated: the Scheduler has the cluster's time, not a clock that may be wrong.
-type (
-	ClockBad  struct{ Term uint64 }
-	ClockGood struct{ Term uint64 }
-)
-
 // Happened carries the events of one applied entry from the Store to the leader's actors on the same server.
 type Happened = actor.Happened
 

@@ -125,13 +125,6 @@ func (n *Net) EndFault(dst []Delivery, now time.Duration, name string) []Deliver
 	return dst
 }
 
-// Mend ends the fault called name.
-//
-// Deprecated: Use [Net.EndFault].
-func (n *Net) Mend(dst []Delivery, now time.Duration, name string) []Delivery {
-	return n.EndFault(dst, now, name)
-}
-
 // Heal removes every fault from the links, and returns held frames like [Net.EndFault]. The faults remain on other
 // links, keep their names until they are ended, and still apply to new endpoints if they are on [Any].
 func (n *Net) Heal(dst []Delivery, now time.Duration, links ...Link) []Delivery {

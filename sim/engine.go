@@ -198,12 +198,6 @@ func (s *Site) StatusRead(r promise.StatusReading) {
 	s.world.note(Noted, "", "incidents", nil, "the status lists the problems %v and the jobs %v", r.Problems, r.Jobs)
 }
 
-// Deprecated: use [Site.Notified].
-func (s *Site) Had(e promise.Effect) { s.Notified(e) }
-
-// Deprecated: use [Site.Bug].
-func (s *Site) Wrong(reason string) { s.Bug(reason) }
-
 // Bug records a bug that did not crash a member.
 func (s *Site) Bug(reason string) {
 	w := s.world

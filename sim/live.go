@@ -255,9 +255,6 @@ func (l *Live) Ask(r *orrerypb.Request, done func(*orrerypb.Response)) error {
 // Omitted returns the number of requests that Scenario leaves out because no line can express them.
 func (l *Live) Omitted() int { return l.omitted }
 
-// Deprecated: use [Live.Omitted].
-func (l *Live) Unsaid() int { return l.Omitted() }
-
 // Scenario returns the scenario given to Open, plus a line for each later fault and step, with its exact
 // time and members. It ends now, or at the last time in any line. Its only seed is the one of this run.
 func (l *Live) Scenario() *scenario.Scenario {

@@ -9,7 +9,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/logprobe"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -220,36 +219,3 @@ func (w *World) sample() {
 
 // stack returns the stack of a panic.
 func stack() string { return string(debug.Stack()) }
-
-// The functions below expose parts of package script.
-
-// ClusterConfig returns the cluster settings of s.
-func ClusterConfig(s *scenario.Scenario) job.ClusterConfig { return script.Config(s) }
-
-// Jobs returns the jobs of s under their names in the cluster, each after its parents.
-func Jobs(s *scenario.Scenario) (all []scenario.Job) {
-	jobs := script.JobsOf(s)
-	for _, name := range jobs.Names {
-		j := jobs.Defs[name]
-		j.Name = name
-		j.Times = 0
-		all = append(all, j)
-	}
-	return all
-}
-
-// Definition returns a job of s as it is written to the cluster. Times count from s.Starts.
-func Definition(s *scenario.Scenario, j scenario.Job) job.Job {
-	return script.Definition(j.Name, j, s.Starts)
-}
-
-// Deprecated: use [Definition].
-func Word(s *scenario.Scenario, j scenario.Job) job.Job { return Definition(s, j) }
-
-// Params returns the parameters of s for a promise.
-func Params(s *scenario.Scenario, name string) promise.Params {
-	return script.JobsOf(s).Params(s, name)
-}
-
-// OfFamily reports whether job is called name or belongs to the family name.
-func OfFamily(job, name string) bool { return script.OfFamily(job, name) }

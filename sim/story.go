@@ -74,9 +74,6 @@ func NewStory(starts time.Time, say func(line string)) *Story {
 	}
 }
 
-// Deprecated: use [Story.Add].
-func (s *Story) Tell(r Record) { s.Add(r) }
-
 // Add adds the next record.
 func (s *Story) Add(r Record) {
 	if r.At > s.pending.at+mergeWindow {

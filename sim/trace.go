@@ -31,8 +31,6 @@ const (
 	Faulted                   // a fault began or ended
 	Asked                     // a client sent a request or got an answer
 	Said                      // an agent printed a line
-
-	Told = Asked // Deprecated: use [Asked].
 )
 
 var kindWords = [...]string{

@@ -91,8 +91,3 @@ func CurrentParents(
 ) []*orrerypb.Parent {
 	return chains.CurrentParents(parents, needed, uidOf)
 }
-
-// ReasonOver is an older name of [execution.ReasonOver].
-//
-// Deprecated: Use [execution.ReasonOver].
-const ReasonOver = execution.ReasonOver

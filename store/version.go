@@ -32,11 +32,6 @@ const Version = 9
 // FormerVersions lists the versions of Apply of earlier releases, from which clusters can be upgraded.
 var FormerVersions = []uint32{2, 5, 6, 7, 8}
 
-// FormerVersion is the oldest released version.
-//
-// Deprecated: Use [FormerVersions].
-const FormerVersion = 2
-
 // Offers returns the newest version of Apply that the state can be raised to. Servers report this version in their
 // heartbeats.
 func (s *State) Offers() uint32 { return s.data.Offers }

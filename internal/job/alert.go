@@ -58,9 +58,6 @@ func (n News) Names() (names []string) {
 	return names
 }
 
-// Deprecated: Use [News.Names].
-func (n News) Words() []string { return n.Names() }
-
 func (n News) String() string {
 	names := n.Names()
 	if n&NewsStuck != 0 {

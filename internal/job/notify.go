@@ -92,17 +92,6 @@ func (n Notify) NotifiesEnd(c ClusterNotify, how execution.Outcome) (own, member
 	return on && n.After.URL != "", on && wanted
 }
 
-// Deprecated: Use [Notify.NotifiesStart].
-func (n Notify) TellsStart(c ClusterNotify) (own, members bool) { return n.NotifiesStart(c) }
-
-// Deprecated: Use [Notify.NotifiesEnd].
-func (n Notify) TellsEnd(c ClusterNotify, o execution.Outcome) (own, members bool) {
-	return n.NotifiesEnd(c, o)
-}
-
-// Deprecated: Use [Notify.Receivers].
-func (n Notify) Tells(c ClusterNotify, o Occasion) (bool, Audience) { return n.Receivers(c, o) }
-
 // maxWebhookBytes bounds the texts of one webhook; a long payload template is 2 KiB. A full
 // outbox, each entry with its webhook, takes 80 MB at most.
 const maxWebhookBytes = 8 << 10

@@ -47,9 +47,6 @@ func DescribeParts(s *Schedule) (text, zone string) {
 	return text, zone
 }
 
-// Deprecated: Use [Schedule.Describe].
-func (s *Schedule) Words() string { return s.Describe() }
-
 // describeDays returns what Days and ForDate add to a description.
 func (s Spec) describeDays() (text string) {
 	if s.ForDate != ForSame {

@@ -78,11 +78,6 @@ func Inspect(frame []byte) (Seen, bool) {
 	return Seen{From: binary.BigEndian.Uint16(frame[1:]), To: binary.BigEndian.Uint16(frame[3:])}, true
 }
 
-// Look reads a frame in transit.
-//
-// Deprecated: Use [Inspect].
-func Look(frame []byte) (Seen, bool) { return Inspect(frame) }
-
 // parseSegment parses a frame of a stream. The data aliases b.
 func parseSegment(b []byte) (g segment, ok bool) {
 	if len(b) < streamHeader || len(b) > frameMax || b[0] != kindStream {

@@ -124,11 +124,6 @@ func (n *Net) File(deliveries []netsim.Delivery) {
 // EndFault ends a fault.
 func (n *Net) EndFault(name string) { n.File(n.Net.EndFault(nil, n.Now, name)) }
 
-// Mend ends a fault.
-//
-// Deprecated: Use [Net.EndFault].
-func (n *Net) Mend(name string) { n.EndFault(name) }
-
 // Agent is a process that can pause, crash and restart.
 type Agent struct {
 	Life   int // from 1; 0 while it is down

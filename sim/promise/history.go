@@ -700,17 +700,3 @@ func asAPIResponse(r Request) Request {
 	}
 	return r
 }
-
-// Deprecated: use [History.BeginFault].
-func (h *History) Endure(f Fault, now time.Duration) int { return h.BeginFault(f, now) }
-
-// Deprecated: use [History.EndFault].
-func (h *History) Mend(fault int, now time.Duration) { h.EndFault(fault, now) }
-
-// Deprecated: use [History.EndFaults].
-func (h *History) MendAll(now time.Duration, healed func(member string) bool) {
-	h.EndFaults(now, healed)
-}
-
-// Deprecated: use [History.FillSample].
-func (h *History) Look(replica *store.State, s *Sample) { h.FillSample(replica, s) }

@@ -461,6 +461,3 @@ func wordOf[W, V comparable](words map[W]V, value V) (word W) {
 	}
 	return word
 }
-
-// Deprecated: use [Definition].
-func Word(name string, j scenario.Job, start time.Time) job.Job { return Definition(name, j, start) }

@@ -133,9 +133,6 @@ func (s *Search) Corpus() []Candidate {
 	return kept
 }
 
-// Features returns the number of features seen.
-func (s *Search) Features() int { return len(s.seen) }
-
 // mutated returns a mutation of a kept run.
 func (s *Search) mutated() Candidate {
 	e := s.pick()

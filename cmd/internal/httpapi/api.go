@@ -7,7 +7,7 @@
 // handlers, whose errors and status codes differ from Dkron's.
 //
 // Errors are one line of plain text, as in Dkron, or application/problem+json for clients that accept it.
-// Each code of package orrery has one status: invalid 400, not found 404, conflict 409 (412 with If-Match),
+// Each code of package check has one status: invalid 400, not found 404, conflict 409 (412 with If-Match),
 // unavailable 503, unknown 504, internal 500.
 package httpapi
 

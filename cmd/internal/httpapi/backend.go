@@ -12,7 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// WorkerBackend is the remote worker behind a [WorkerHandler]. Its errors have codes of package orrery.
+// WorkerBackend is the remote worker behind a [WorkerHandler]. Its errors have codes of package check.
 type WorkerBackend interface {
 	status.Member
 
@@ -23,7 +23,7 @@ type WorkerBackend interface {
 	Drain(ctx context.Context, yes bool) error
 }
 
-// Backend is the member behind the API. Its errors have codes of package orrery.
+// Backend is the member behind the API. Its errors have codes of package check.
 type Backend interface {
 	WorkerBackend // what every member can do
 

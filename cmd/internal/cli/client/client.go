@@ -22,7 +22,7 @@ import (
 )
 
 // Denied is the code of an error for a missing or unknown token, or one without the required scope. The
-// other codes are those of package orrery.
+// other codes are those of package check.
 const Denied = check.Code(public.Denied)
 
 // ErrNoAgent and ErrNoToken identify errors that the caller can fix: no agent listens at the address, or
@@ -47,7 +47,7 @@ type Config struct {
 	Header     http.Header   // added to every request
 }
 
-// Client is a client for one agent. It is safe for concurrent use. Its errors have the codes of package orrery.
+// Client is a client for one agent. It is safe for concurrent use. Its errors have the codes of package check.
 type Client struct {
 	public   *public.Client
 	address  string
@@ -145,7 +145,7 @@ func readCAs(path string) (*x509.CertPool, error) {
 	return pool, nil
 }
 
-// failure is an error of the public client, with its code in package orrery.
+// failure is an error of the public client, with its code in package check.
 type failure struct {
 	error
 	status int   // 0: no response

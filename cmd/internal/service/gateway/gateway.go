@@ -5,7 +5,7 @@
 //   - a write takes effect once for its idempotency key, and is logged (write.go);
 //   - servers of an older release are recognized (version.go).
 //
-// A member has one [Gateway], and each request one [Client]. Errors have the codes of package orrery.
+// A member has one [Gateway], and each request one [Client]. Errors have the codes of package check.
 package gateway
 
 import (

@@ -7,7 +7,7 @@
 // The connection to a remote worker may be slow, so a long output that the archive has in full is read from there.
 //
 // A caller that may read an execution may read its output. If an output is incomplete, the caller learns why. Errors
-// have the codes of package orrery: NotFound if the output is gone, and Unavailable if a later request may get it.
+// have the codes of package check: NotFound if the output is gone, and Unavailable if a later request may get it.
 package output
 
 import (
