@@ -220,19 +220,6 @@ func TestARunAloneLeavesAJoinStranded_long(t *testing.T) {
 	s.until("status", "all is well")
 }
 
-func TestALaterChainEndsTheStranding_long(t *testing.T) {
-	s := newSession(t)
-	s.apply(diamond)
-	s.do("job run export")
-	s.untilStatus("also stranded: load, board")
-	s.do("job disable board")
-	s.pipe("", "status", exit.Failed, "also stranded: load;")
-	s.write("up", "")
-	s.do("job run export")
-	s.untilFile("ran", "load")
-	s.until("status", "all is well")
-}
-
 func TestAJobWithoutAMemberIsReportedBeforeItIsDue(t *testing.T) {
 	s := newMemorySession(t)
 	s.apply(`

@@ -8,8 +8,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 )
 
-func TestSettingsAskBeforeALoss_long(t *testing.T) {
-	s := newSession(t)
+func TestSettingsAskBeforeALoss(t *testing.T) {
+	s := newMemorySession(t)
 	s.apply(`{name: a, schedule: "0 0 2 * * * 2100", command: "true"}`)
 	s.do("job run a --wait")
 	s.do("setting set history_max_age 90d")
