@@ -1,4 +1,4 @@
 apiVersion: v2
 name: orrery
 description: Distributed job scheduler
-version: 1.3.0
+version: 1.4.0

@@ -9,14 +9,14 @@ import (
 
 // Version is the number of this release, or of the release that this code will become. deploy/version reads it from
 // this line for the packages and the image, and a test checks it against CHANGELOG.md.
-const Version = "1.3.0"
+const Version = "1.4.0"
 
 // Release identifies this build: linked if the linker set it, else what deploy/version prints for the same commit.
 //
-//	1.3.0                                    the commit tagged v1.3.0
-//	1.3.0+20270131120000.0123456789ab        an earlier commit, by time and hash
-//	1.3.0+20270131120000.0123456789ab.dirty  with uncommitted changes
-//	1.3.0+devel                              no commit is known, as with go run
+//	1.4.0                                    the commit tagged v1.4.0
+//	1.4.0+20270131120000.0123456789ab        an earlier commit, by time and hash
+//	1.4.0+20270131120000.0123456789ab.dirty  with uncommitted changes
+//	1.4.0+devel                              no commit is known, as with go run
 func Release(linked string) string {
 	info, _ := debug.ReadBuildInfo()
 	return cmp.Or(linked, releaseOf(info))
