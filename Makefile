@@ -25,13 +25,16 @@ ci: ## run the checks for every change; .ci/run help lists its stages, and those
 test: ## run go test ./... in every module
 	$(foreach module,. $(wildcard cmd/orrery-executor-*),$(GOTEST) -C $(module) -count=1 ./... &&) true
 
-.PHONY: test-golden
-test-golden: ## run the tests named *_golden, which compare the code with expected outputs, pages and lists
-	$(GOTEST) -count=1 $(call named,_golden) $(call packages_of,_golden)
-
 .PHONY: test-heavy
 test-heavy: ## run the tests named *_heavy, which only compute, for seconds each
 	$(GOTEST) -count=1 -timeout 1h $(call named,_heavy) $(call packages_of,_heavy)
+
+# $(call journeys,N) lists the Nth column of .ci/journeys.
+journeys = $(sort $(shell awk '/^cmd/ { print $$$1 }' .ci/journeys))
+
+.PHONY: test-journeys
+test-journeys: ## run the long tests that .ci/journeys lists, as CI does for every change
+	LONG=1 $(GOTEST) -count=1 -run '^($(subst $() ,|,$(call journeys,2)))$$' $(patsubst %,./%/,$(call journeys,1))
 
 long_packages = $(call packages_of,_long)
 sandbox_packages = $(filter ./cmd/internal/lab/sandbox/%,$(long_packages))
@@ -111,10 +114,6 @@ zoneinfo: ## update zoneinfo.zip from Debian's tzdata; the tests show which due 
 	zic -b slim -d out/zones/compiled out/zones/usr/share/zoneinfo/tzdata.zi
 	cp out/zones/usr/share/zoneinfo/tzdata.zi out/zones/compiled
 	go run ./cmd/internal/machine/zones/pack out/zones/compiled internal/schedule/zoneinfo.zip
-
-.PHONY: readme
-readme: ## update the sample run in README.md and docs/integrate/simulator.md
-	SIM="$(SIM)" .ci/readme
 
 .PHONY: pictures
 pictures: ## take screenshots of the web interface: all into out/pictures, those of the docs into docs/pictures
@@ -223,8 +222,6 @@ compose-test: image ## test the cluster of docker-compose.yml: replication, plac
 # The releases since 1.0.0, whose behaviour is promised.
 RELEASES = f67f7f8 d8f73a82 34b3fcf3
 ALL_RELEASES = 1879a41 48d6b2b $(RELEASES)
-LAST_RELEASE = $(lastword $(RELEASES))
-OLDER_RELEASES = $(filter-out $(LAST_RELEASE),$(ALL_RELEASES))
 FORMER ?= $(ALL_RELEASES)
 compat_package = ./cmd/internal/lab/compat/
 # The release with version 6 of the log. Tests named *OfVersion6* start from it, and *ThatVersion6* upgrade through it.
@@ -242,7 +239,7 @@ upgrade-test: former-releases ## run the tests named *_upgrade from each release
 .PHONY: compat-test
 compared = $(filter-out $(BEFORE_SIXTH),$(FORMER))
 compat-test: $(compared:%=out/orrery-%) ## compare today's answers, due times and behavior under faults with those of each release since 1.0.0, or of FORMER=COMMIT
-	$(if $(compared),,$(error nothing to compare: FORMER must name a release since 1.0.0, such as $(LAST_RELEASE)))
+	$(if $(compared),,$(error nothing to compare: FORMER must name a release since 1.0.0, such as $(lastword $(RELEASES))))
 	$(foreach release,$(compared),LIVE_FORMER=$(CURDIR)/out/orrery-$(release) $(GOTEST) -count=1 -run '_upgrade$$' $(compat_package) &&) true
 
 # Both lanes of .ci/run may build one at the same time, so it appears whole or not at all.

@@ -1,5 +1,5 @@
 // Package proto defines the wire format of log entries, messages between members and snapshots.
-// It converts them to and from the types of package orrery, and contains the codec for all
+// It converts them to and from the types of the domain, and contains the codec for all
 // transports. It makes no decisions.
 package proto
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/heavytest"
 )
 
 const skipping = `
@@ -80,7 +81,8 @@ func (c *comparisons) states() int {
 	return len(hashes)
 }
 
-func TestADivergedServerIsRebuilt(t *testing.T) {
+func TestADivergedServerIsRebuilt_heavy(t *testing.T) {
+	heavytest.Only(t)
 	for name, test := range map[string]struct {
 		lines  string
 		within time.Duration // of the start, it is rebuilt
@@ -201,7 +203,8 @@ func TestWithoutAMajorityTheOperatorChooses(t *testing.T) {
 	}
 }
 
-func TestFaultsAndUpgradesRaiseNoFalseAlarm(t *testing.T) {
+func TestFaultsAndUpgradesRaiseNoFalseAlarm_heavy(t *testing.T) {
+	heavytest.Only(t)
 	const text = `members 3 servers
 lasts 4m
 job beat every 1s takes 100ms times 3

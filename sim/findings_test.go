@@ -6,10 +6,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/orrery-scheduler/orrery/internal/heavytest"
 )
 
-// TestOpenFindingsAreListedAndStillFail keeps docs/dev/findings.md true.
-func TestOpenFindingsAreListedAndStillFail(t *testing.T) {
+// TestOpenFindingsAreListedAndStillFail_heavy keeps docs/dev/findings.md true.
+func TestOpenFindingsAreListedAndStillFail_heavy(t *testing.T) {
+	heavytest.Only(t)
 	t.Parallel()
 	page, err := os.ReadFile("../docs/dev/findings.md")
 	if err != nil {

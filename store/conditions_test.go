@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/heavytest"
 	"github.com/orrery-scheduler/orrery/internal/work"
 )
 
@@ -43,7 +44,8 @@ func TestAnOwedRunGivesWayOnlyToTheSameWork(t *testing.T) {
 	}
 }
 
-func TestTheOwedRunsThatWaitAreBounded(t *testing.T) {
+func TestTheOwedRunsThatWaitAreBounded_heavy(t *testing.T) {
+	heavytest.Only(t)
 	commands := "raise-version 8\n " + chainHead + "waits=master\n"
 	for n := 1; n <= gate.MaxOwed+1; n++ {
 		commands += chainFor(n, n)

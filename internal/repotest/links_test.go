@@ -71,7 +71,7 @@ func TestLinksIntoTheCodeResolve(t *testing.T) {
 			tests[filepath.Base(filepath.Dir(name))+"."+test[1]] = true
 		}
 	}
-	for _, page := range []string{"ARCHITECTURE.md", "docs/dev/contributing.md", "docs/dev/protocol.md"} {
+	for _, page := range []string{"ARCHITECTURE.md", "docs/dev/contributing.md", "docs/dev/testing.md", "docs/dev/protocol.md"} {
 		text := read(t, page)
 		for _, test := range namedTest.FindAllStringSubmatch(text, -1) {
 			if !tests[test[1]] {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/check"
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
+	"github.com/orrery-scheduler/orrery/internal/heavytest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -108,9 +109,10 @@ func TestBrokenOverlapIsCaught(t *testing.T) {
 	}
 }
 
-// TestBrokenHandoverIsCaught plants a bug that one leader change reveals: the promises catch it, and one fault
+// TestBrokenHandoverIsCaught_heavy plants a bug that one leader change reveals: the promises catch it, and one fault
 // remains.
-func TestBrokenHandoverIsCaught(t *testing.T) {
+func TestBrokenHandoverIsCaught_heavy(t *testing.T) {
+	heavytest.Only(t)
 	said := failing(t, func(w *simtest.World) {
 		w.Cluster("members 3 servers", "job tick every 1s", "knob dkron-998", "promise calm within 1s of heal")
 		w.Pass(5 * time.Second)

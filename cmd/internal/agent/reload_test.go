@@ -21,6 +21,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/trust"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify/mailtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
 )
@@ -176,9 +177,10 @@ func TestReloadReportsReplacedFiles(t *testing.T) {
 	})
 }
 
-// TestReloadableKeysAreReloaded changes every reloadable key on a leading agent and checks its effect.
+// TestReloadableKeysAreReloaded_long changes every reloadable key on a leading agent and checks its effect.
 // The recording of all that must replay.
-func TestReloadableKeysAreReloaded(t *testing.T) {
+func TestReloadableKeysAreReloaded_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	hooks := newReceiver(t)
 	mails, otherMails := mailtest.New(t, mailtest.Options{}), mailtest.New(t, mailtest.Options{})

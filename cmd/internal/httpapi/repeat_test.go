@@ -13,6 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/memserver"
+	"github.com/orrery-scheduler/orrery/internal/heavytest"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -125,7 +126,8 @@ func TestAnEditDoesNotRepeatADate(t *testing.T) {
 }
 
 // The job is due at 00:06 UTC on Saturday. In the zone Etc/GMT+2, that time comes again at 02:06 UTC.
-func TestAnotherZoneDoesNotRepeatADueTimeThatNeverFired(t *testing.T) {
+func TestAnotherZoneDoesNotRepeatADueTimeThatNeverFired_heavy(t *testing.T) {
+	heavytest.Only(t)
 	hold := func(missed string) string {
 		return `PUT pauses/hold {"jobs":["a"],"until":"2000-01-01T00:30:00Z","missed":"` + missed + `"}`
 	}
@@ -170,7 +172,8 @@ func TestDisablingDoesNotAdviseASkippedDate(t *testing.T) {
 	})
 }
 
-func TestAnotherZoneDoesNotRepeatADate(t *testing.T) {
+func TestAnotherZoneDoesNotRepeatADate_heavy(t *testing.T) {
+	heavytest.Only(t)
 	const westwards = `PUT cluster/config {"zone":"Etc/GMT+2"}`
 	for name, c := range map[string]struct {
 		after    time.Duration

@@ -12,6 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording/recordingtest"
+	"github.com/orrery-scheduler/orrery/internal/heavytest"
 	"github.com/orrery-scheduler/orrery/scenarios"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -135,8 +136,9 @@ job a    every 1s  takes 50ms  times 5
 at 5s    crash m3  for 100s
 `
 
-// TestAMaskedRecordingDecidesTheSame also checks that the recording contains neither commands nor output.
-func TestAMaskedRecordingDecidesTheSame(t *testing.T) {
+// TestAMaskedRecordingDecidesTheSame_heavy also checks that the recording contains neither commands nor output.
+func TestAMaskedRecordingDecidesTheSame_heavy(t *testing.T) {
+	heavytest.Only(t)
 	if testing.Short() {
 		t.Skip("it takes its time, in one goroutine")
 	}

@@ -199,7 +199,8 @@ func try(t *testing.T, from *rapid.Generator[[]step], seed int) {
 }
 
 // The API behaves as documented for any sequence of calls.
-func TestAPIMatchesModel(t *testing.T) {
+func TestAPIMatchesModel_heavy(t *testing.T) {
+	heavytest.Only(t)
 	for seed := range 100 {
 		try(t, steps, seed)
 	}

@@ -66,7 +66,7 @@ func transcript(t *testing.T, seed int) string {
 			}
 		}
 		for nth := 0; nth < len(r.made) && !r.model.unsure; nth++ {
-			_ = r.again(nth) // TestAPIMatchesModel judges the answers
+			_ = r.again(nth) // TestAPIMatchesModel_heavy judges the answers
 		}
 		r.writeBeyondTheModel()
 		for _, name := range names {

@@ -8,5 +8,9 @@
 //	testdata/differences.txt  every difference that is allowed, with its reason
 //
 // Each file begins with its syntax, and that of the stories is in their README.txt. There are no recorded results: the
-// released programs are the reference.
+// released programs are the reference. If a step differs on purpose, copy the lines from the failure into
+// differences.txt, below the reason. If a value differs between two runs of one build, wait for it with until, or hide
+// it with volatile. To read what each side answered:
+//
+//	LIVE_FORMER=$PWD/out/orrery-f67f7f8 go test ./cmd/internal/lab/compat -run _upgrade -transcripts "$PWD/out"
 package compat

@@ -1,13 +1,15 @@
 // Package longtest decides which tests run where. A test's name selects it:
 //
 //	TestName             go test ./...
-//	TestName_golden      the same, and make test-golden: compares the code with an expected output, a page or a list
+//	TestName_golden      the same; compares the code with an expected output or a page, which make golden rewrites
 //	TestName_heavy       make test-heavy: only computes, for seconds; see internal/heavytest
 //	TestName_long        make test-long: real clusters, browsers and brokers, beside other tests; or make test-sandbox
 //	TestName_alone       make test-alone: the same, for tests that measure time or need idle processors
 //	TestName_soak        make test-soak: long searches and large loads, before a release
 //	TestName_upgrade     make upgrade-test, which builds the former releases
 //	TestName_kubernetes  make test-kubernetes, which builds Kubernetes
+//
+// For every change, CI runs only the long tests that .ci/journeys lists.
 //
 // Tests skip themselves only through this package, heavytest or -short, so each of them runs in `.ci/run release`.
 package longtest

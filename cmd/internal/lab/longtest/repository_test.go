@@ -62,6 +62,30 @@ func TestEveryTestRunsInCI(t *testing.T) {
 	}
 }
 
+// maxJourneys bounds the tests with real clusters that every change waits for.
+const maxJourneys = 40
+
+// go test passes if -run matches nothing, so a journey that was renamed would silently leave CI.
+func TestJourneysExistAndAreFew(t *testing.T) {
+	journeys := regexp.MustCompile(`(?m)^([^#\s]\S*)\s*(\S*)`).FindAllStringSubmatch(read(t, ".ci/journeys"), -1)
+	if len(journeys) == 0 || len(journeys) > maxJourneys {
+		t.Errorf("there are %d journeys, want 1 to %d: a new one replaces an old one", len(journeys), maxJourneys)
+	}
+	declared := map[string]bool{}
+	for name, file := range goFiles(t) {
+		for _, decl := range file.Decls {
+			if f, ok := decl.(*ast.FuncDecl); ok && strings.HasSuffix(f.Name.Name, "_long") {
+				declared[path.Dir(name)+" "+f.Name.Name] = true
+			}
+		}
+	}
+	for _, journey := range journeys {
+		if folder, test := journey[1], journey[2]; !declared[folder+" "+test] {
+			t.Errorf("%s has no long test %s", folder, test)
+		}
+	}
+}
+
 // command is a call of go test.
 type command struct {
 	module, run, skip string

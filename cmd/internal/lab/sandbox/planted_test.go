@@ -57,8 +57,9 @@ func (r finished) evidenceAgainst(promise string) string {
 	return b.String()
 }
 
-// TestAgentBugsAreReported replaces the agent with a buggy program.
-func TestAgentBugsAreReported(t *testing.T) {
+// TestAgentBugsAreReported_long replaces the agent with a buggy program.
+func TestAgentBugsAreReported_long(t *testing.T) {
+	longtest.Only(t)
 	e := &Engine{guest: planted(t)}
 	for do, want := range map[string][]string{
 		"panic": {"the agent of m1 panicked", ": panic: a bug that was planted"},
@@ -104,8 +105,9 @@ func TestAgentBugsAreReported(t *testing.T) {
 	}
 }
 
-// TestAnAgentThatDoesNotStop uses an agent that ignores commands.
-func TestAnAgentThatDoesNotStop(t *testing.T) {
+// TestAnAgentThatDoesNotStop_long uses an agent that ignores commands.
+func TestAnAgentThatDoesNotStop_long(t *testing.T) {
+	longtest.Only(t)
 	for do, stops := range map[string]bool{"obey": true, "ignore": false} {
 		t.Run(do, func(t *testing.T) {
 			r := run(t,

@@ -9,6 +9,7 @@ import (
 
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
+	"github.com/orrery-scheduler/orrery/internal/heavytest"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim"
@@ -94,9 +95,10 @@ func near(times []time.Duration, at, within time.Duration) bool {
 	return false
 }
 
-// TestFaultsAgreeWithTheSimulator injects the same faults into both. They catch up in a different
+// TestFaultsAgreeWithTheSimulator_heavy injects the same faults into both. They catch up in a different
 // order, so starts only agree to half a minute.
-func TestFaultsAgreeWithTheSimulator(t *testing.T) {
+func TestFaultsAgreeWithTheSimulator_heavy(t *testing.T) {
+	heavytest.Only(t)
 	const lasts, strikes, takes = 30 * time.Minute, 15*time.Minute + 10*time.Second, 7 * time.Second
 	for _, fault := range []Fault{
 		{Kind: PowerLoss, Member: "m4", For: 5 * time.Minute},

@@ -5,9 +5,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-func TestFilesOutliveTheGuest(t *testing.T) {
+func TestFilesOutliveTheGuest_long(t *testing.T) {
+	longtest.Only(t)
 	m := newWorld(1).machine()
 	m.start(t, "write")
 	m.Pass(time.Second)
@@ -27,7 +30,8 @@ func TestFilesOutliveTheGuest(t *testing.T) {
 	}
 }
 
-func TestFilesAreAsGoExpectsThem(t *testing.T) {
+func TestFilesAreAsGoExpectsThem_long(t *testing.T) {
+	longtest.Only(t)
 	m := newWorld(1).machine()
 	m.start(t, "tree")
 	m.Pass(time.Second)
@@ -38,7 +42,8 @@ func TestFilesAreAsGoExpectsThem(t *testing.T) {
 	}
 }
 
-func TestGuestsTalkTCP(t *testing.T) {
+func TestGuestsTalkTCP_long(t *testing.T) {
+	longtest.Only(t)
 	w := newWorld(1)
 	a, b := w.machine(), w.machine()
 	a.start(t, "echo", ":7")
@@ -55,7 +60,8 @@ func TestGuestsTalkTCP(t *testing.T) {
 	b.want(t, "to 10.0.0.1:7", `"hello 0"`, `"hello 1"`, `"hello 2"`, "deadline: true", "end: 0 EOF")
 }
 
-func TestGuestTalksToItself(t *testing.T) {
+func TestGuestTalksToItself_long(t *testing.T) {
+	longtest.Only(t)
 	m := newWorld(1).machine()
 	m.start(t, "self", "127.0.0.1:7")
 	m.Pass(time.Second)
@@ -65,7 +71,8 @@ func TestGuestTalksToItself(t *testing.T) {
 	)
 }
 
-func TestManyBytesArriveThroughASlowReader(t *testing.T) {
+func TestManyBytesArriveThroughASlowReader_long(t *testing.T) {
+	longtest.Only(t)
 	w := newWorld(1)
 	a, b := w.machine(), w.machine()
 	a.start(t, "sink", ":7")
@@ -76,7 +83,8 @@ func TestManyBytesArriveThroughASlowReader(t *testing.T) {
 	}
 }
 
-func TestDialErrors(t *testing.T) {
+func TestDialErrors_long(t *testing.T) {
+	longtest.Only(t)
 	w := newWorld(1)
 	w.machine()
 	m := w.machine()
@@ -85,7 +93,8 @@ func TestDialErrors(t *testing.T) {
 	m.want(t, "refused: true", "no route: true", "not ours: true", "in use: true")
 }
 
-func TestKillResetsConnections(t *testing.T) {
+func TestKillResetsConnections_long(t *testing.T) {
+	longtest.Only(t)
 	w := newWorld(1)
 	a, b := w.machine(), w.machine()
 	a.start(t, "echo", ":7", "quiet")
@@ -98,7 +107,8 @@ func TestKillResetsConnections(t *testing.T) {
 	}
 }
 
-func TestWebServerAndClient(t *testing.T) {
+func TestWebServerAndClient_long(t *testing.T) {
+	longtest.Only(t)
 	w := newWorld(1)
 	a, b := w.machine(), w.machine()
 	a.start(t, "serve", ":80")
@@ -107,7 +117,8 @@ func TestWebServerAndClient(t *testing.T) {
 	b.want(t, "200 OK HELLO 0", "200 OK HELLO 1", "200 OK HELLO 2")
 }
 
-func TestGuestsExchangePackets(t *testing.T) {
+func TestGuestsExchangePackets_long(t *testing.T) {
+	longtest.Only(t)
 	w := newWorld(1)
 	a, b := w.machine(), w.machine()
 	a.start(t, "bounce", ":53")
@@ -122,7 +133,8 @@ func TestGuestsExchangePackets(t *testing.T) {
 	)
 }
 
-func TestDeviceCarriesMessagesBothWays(t *testing.T) {
+func TestDeviceCarriesMessagesBothWays_long(t *testing.T) {
+	longtest.Only(t)
 	m := newWorld(1).machine()
 	d := &wire{machine: m}
 	m.devices["d"] = d
@@ -147,7 +159,8 @@ func TestDeviceCarriesMessagesBothWays(t *testing.T) {
 	d.send([]byte("too late"))
 }
 
-func TestDeviceEndsByAnEmptyMessage(t *testing.T) {
+func TestDeviceEndsByAnEmptyMessage_long(t *testing.T) {
+	longtest.Only(t)
 	m := newWorld(1).machine()
 	d := &wire{machine: m}
 	m.devices["d"] = d
@@ -159,7 +172,8 @@ func TestDeviceEndsByAnEmptyMessage(t *testing.T) {
 	m.want(t, `"last"`, "error: EOF")
 }
 
-func TestUnreadDeviceEndsTheGuest(t *testing.T) {
+func TestUnreadDeviceEndsTheGuest_long(t *testing.T) {
+	longtest.Only(t)
 	m := newWorld(1).machine()
 	d := &wire{machine: m}
 	m.devices["d"] = d

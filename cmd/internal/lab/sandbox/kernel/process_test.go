@@ -5,9 +5,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-func TestGuestGetsArgumentsAndEnvironment(t *testing.T) {
+func TestGuestGetsArgumentsAndEnvironment_long(t *testing.T) {
+	longtest.Only(t)
 	m := newWorld(1).machine()
 	m.start(t, "args", "x", "", "y z")
 	m.want(t, `["x" "" "y z"] ["A=b"]`, "a line without an end")
@@ -16,7 +19,8 @@ func TestGuestGetsArgumentsAndEnvironment(t *testing.T) {
 	}
 }
 
-func TestSleepTakesVirtualTime(t *testing.T) {
+func TestSleepTakesVirtualTime_long(t *testing.T) {
+	longtest.Only(t)
 	m := newWorld(1).machine()
 	m.start(t, "sleep", "3", "1000")
 	m.Pass(2500 * time.Millisecond)
@@ -31,7 +35,8 @@ func TestSleepTakesVirtualTime(t *testing.T) {
 	}
 }
 
-func TestClocks(t *testing.T) {
+func TestClocks_long(t *testing.T) {
+	longtest.Only(t)
 	m := newWorld(1).machine()
 	m.start(t, "clock")
 	m.Pass(2 * time.Hour)
@@ -41,7 +46,8 @@ func TestClocks(t *testing.T) {
 	}
 }
 
-func TestRunFollowsFromTheSeed(t *testing.T) {
+func TestRunFollowsFromTheSeed_long(t *testing.T) {
+	longtest.Only(t)
 	once := func(seed uint64) uint64 {
 		w := newWorld(seed)
 		a, b := w.machine(), w.machine()
@@ -67,13 +73,14 @@ func TestRunFollowsFromTheSeed(t *testing.T) {
 	}
 }
 
-func TestManyWorldsAtOnce(t *testing.T) {
-	results := make(chan uint64)
+func TestManyWorldsAtOnce_long(t *testing.T) {
+	longtest.Only(t)
+	program, results := guest(t), make(chan uint64)
 	for range 4 {
 		go func() {
 			w := newWorld(7)
 			m := w.machine()
-			p, err := guest.Start(m, []string{"guest", "compete"}, nil)
+			p, err := program.Start(m, []string{"guest", "compete"}, nil)
 			if err != nil {
 				t.Error(err)
 			}
@@ -90,7 +97,8 @@ func TestManyWorldsAtOnce(t *testing.T) {
 	}
 }
 
-func TestExitIsReported(t *testing.T) {
+func TestExitIsReported_long(t *testing.T) {
+	longtest.Only(t)
 	for name, c := range map[string]struct {
 		args []string
 		code uint32
@@ -123,7 +131,8 @@ func TestExitIsReported(t *testing.T) {
 	}
 }
 
-func TestPauseHoldsTheGuestBack(t *testing.T) {
+func TestPauseHoldsTheGuestBack_long(t *testing.T) {
+	longtest.Only(t)
 	m := newWorld(1).machine()
 	m.start(t, "sleep", "2", "1000")
 	m.paused = true
@@ -135,7 +144,8 @@ func TestPauseHoldsTheGuestBack(t *testing.T) {
 	m.want(t, "1 6000")
 }
 
-func TestStartWaitsForTheLane(t *testing.T) {
+func TestStartWaitsForTheLane_long(t *testing.T) {
+	longtest.Only(t)
 	m := newWorld(1).machine()
 	m.paused = true
 	m.start(t, "args")
@@ -147,8 +157,9 @@ func TestStartWaitsForTheLane(t *testing.T) {
 	}
 }
 
-// TestKillLeavesNothing kills guests in each state, often enough to reveal a leak.
-func TestKillLeavesNothing(t *testing.T) {
+// TestKillLeavesNothing_long kills guests in each state, often enough to reveal a leak.
+func TestKillLeavesNothing_long(t *testing.T) {
+	longtest.Only(t)
 	states := map[string]func(t *testing.T, m *machine){
 		"not started": func(t *testing.T, m *machine) { m.paused = true; m.start(t, "forever") },
 		"sleeping":    func(t *testing.T, m *machine) { m.start(t, "forever"); m.Pass(time.Second) },
@@ -210,7 +221,8 @@ func TestKillLeavesNothing(t *testing.T) {
 	}
 }
 
-func TestGuestMemory(t *testing.T) {
+func TestGuestMemory_long(t *testing.T) {
+	longtest.Only(t)
 	m := newWorld(1).machine()
 	m.start(t, "forever")
 	small := m.process.Memory()

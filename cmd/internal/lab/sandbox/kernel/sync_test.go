@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/sim/disk"
 )
@@ -22,7 +23,8 @@ func (p *Process) syncs() bool {
 	})
 }
 
-func TestSyncBlocksOnlyItsCaller(t *testing.T) {
+func TestSyncBlocksOnlyItsCaller_long(t *testing.T) {
+	longtest.Only(t)
 	for way, lines := range map[string][]string{
 		"patient": {"synced /a 2s <nil>", "synced /b 4s <nil>", "ticks: 390", "up"}, // the second waits for the first
 		"plain":   {"synced /a 2s <nil>", "synced /b 4s <nil>", "ticks: 0", "up"},
@@ -45,7 +47,8 @@ func TestSyncBlocksOnlyItsCaller(t *testing.T) {
 }
 
 // A paused guest sees the result of its sync when it resumes.
-func TestPauseDoesNotHoldTheDiskBack(t *testing.T) {
+func TestPauseDoesNotHoldTheDiskBack_long(t *testing.T) {
+	longtest.Only(t)
 	m := newWorld(1).machine()
 	m.slow(2 * time.Second)
 	m.start(t, "limp", "patient")
@@ -58,7 +61,8 @@ func TestPauseDoesNotHoldTheDiskBack(t *testing.T) {
 	m.want(t, "synced /b 1m1s <nil>", "synced /a 1m1s <nil>", "ticks: 100", "up")
 }
 
-func TestSyncErrors(t *testing.T) {
+func TestSyncErrors_long(t *testing.T) {
+	longtest.Only(t)
 	m := newWorld(1).machine()
 	config := disk.DefaultConfig()
 	config.Sync.Lo = 2 * time.Millisecond
@@ -69,7 +73,8 @@ func TestSyncErrors(t *testing.T) {
 	m.want(t, "sync /f: I/O error true", "sync /f: I/O error", "sync /f: file already closed true", "invalid argument")
 }
 
-func TestSyncResult(t *testing.T) {
+func TestSyncResult_long(t *testing.T) {
+	longtest.Only(t)
 	m := newWorld(1).machine()
 	m.start(t, "hasty")
 	m.Pass(time.Minute)

@@ -10,48 +10,51 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/netsim/socket"
 	"github.com/orrery-scheduler/orrery/netsim/worldtest"
 	"github.com/orrery-scheduler/orrery/sim/disk"
 	"github.com/orrery-scheduler/orrery/sim/files"
 )
 
-// guest is the program of testdata/guest, compiled once.
-var guest *Program
+// guest returns the program of testdata/guest. Compiling it for WebAssembly takes half a minute with empty caches.
+func guest(t testing.TB) *Program {
+	t.Helper()
+	longtest.Only(t)
+	p, err := compileGuest()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
 
-func TestMain(m *testing.M) { os.Exit(run(m)) }
-
-func run(m *testing.M) int {
+var compileGuest = sync.OnceValues(func() (*Program, error) {
 	dir, err := os.MkdirTemp("", "kernel")
 	if err != nil {
-		panic(err)
+		return nil, err
 	}
 	defer os.RemoveAll(dir)
 	binary := filepath.Join(dir, "guest.wasm")
 	build := exec.Command("go", "build", "-o", binary, "./testdata/guest")
 	build.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm")
 	if out, err := build.CombinedOutput(); err != nil {
-		panic(fmt.Sprintf("build the guest: %v\n%s", err, out))
+		return nil, fmt.Errorf("build the guest: %w\n%s", err, out)
 	}
 	wasm, err := os.ReadFile(binary)
 	if err != nil {
-		panic(err)
+		return nil, err
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		cache = dir
 	}
-	guest, err = Load(context.Background(), wasm, filepath.Join(cache, "orrery-sandbox", "kernel-test"), nil)
-	if err != nil {
-		panic(err)
-	}
-	defer guest.Close()
-	return m.Run()
-}
+	return Load(context.Background(), wasm, filepath.Join(cache, "orrery-sandbox", "kernel-test"), nil)
+})
 
 // world is a virtual clock with its timers.
 type world struct {
@@ -110,7 +113,7 @@ func (m *machine) start(t testing.TB, args ...string) {
 	m.exited = false
 	m.code = 0
 	m.err = nil
-	p, err := guest.Start(m, append([]string{"guest"}, args...), []string{"A=b"})
+	p, err := guest(t).Start(m, append([]string{"guest"}, args...), []string{"A=b"})
 	if err != nil {
 		t.Fatal(err)
 	}
