@@ -36,7 +36,7 @@
 //	notices   the outbox of notifications
 //	archive   the archive's outbox
 //	audit     the audit log
-//	access    roles, tokens, logins and remote workers
+//	auth      roles, tokens, logins and remote workers
 //	secrets   sealed secrets
 //
 // The next group reads and interprets records, and writes none:

@@ -13,7 +13,7 @@ import (
 	"cloud.google.com/go/pubsub/v2/apiv1/pubsubpb"
 	"github.com/googleapis/gax-go/v2"
 	"github.com/hashicorp/go-plugin"
-	"google.golang.org/api/option"
+	google "google.golang.org/api/option"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
@@ -92,7 +92,7 @@ func send(ctx context.Context, options map[string]string) (summary string, err e
 		message.Attributes[traceAttribute] = trace
 	}
 
-	client, err := pubsub.NewClient(ctx, project, option.WithGRPCDialOption(grpc.WithDisableRetry()))
+	client, err := pubsub.NewClient(ctx, project, google.WithGRPCDialOption(grpc.WithDisableRetry()))
 	if err != nil {
 		return "", fmt.Errorf("open project %s: %w", project, err)
 	}
