@@ -58,8 +58,8 @@ func run(t testing.TB, s *scenario.Scenario, seed uint64, opts Options) *Result 
 }
 
 // TestScenarios_heavy runs the smoke set and the scenarios without a set under their first seed, and expects all
-// promises to hold. `.ci/run sim` runs more seeds, the faults set, bugs/ and must-fail/, and compares traces;
-// so should you after changing a promise.
+// promises to hold. `.ci/run sim` runs it beside the faults set, bugs/ and must-fail/, and `.ci/run searches` tries more
+// seeds; so should you after changing a promise.
 func TestScenarios_heavy(t *testing.T) {
 	heavytest.Only(t)
 	for name, s := range scenarios(t) {
