@@ -71,7 +71,7 @@ func HadName(state *orrerypb.JobState, name string) bool {
 	})
 }
 
-// ScopeOfJob returns the scope that a job's definition names, or "" if it names none or job is nil.
+// ScopeOfJob returns the scope that a job's definition names, or "" if it names none or j is nil.
 func ScopeOfJob(j *orrerypb.Job) string { return j.GetMetadata()[job.ScopeKey] }
 
 // WithDisabled returns a deep copy of a job's definition in which Disabled has the given value.

@@ -128,7 +128,7 @@ func (t *Table) SetCost(a *Attempt, cost int) {
 	}
 }
 
-// HolderOf returns whom the attempts of an execution of job are charged to.
+// HolderOf returns whom the attempts of an execution of j are charged to.
 func HolderOf(j *job.Job, x *orrerypb.ExecutionRecord) placement.Holder {
 	return job.HolderOf(j, func() (job.Values, error) { return store.ValuesOf(j, x) })
 }

@@ -641,7 +641,7 @@ func (c Cluster) whySilent(s *orrerypb.SlotRecord, j job.Job) (sentence string, 
 }
 
 // Orphan says where the orphaned attempt of a member may run, and how its execution ends. The phrase follows the
-// execution's name. job is nil if it was deleted.
+// execution's name. view is nil if the job was deleted.
 func Orphan(r *orrerypb.ExecutionRecord, member string, view *orrerypb.JobView) string {
 	if view == nil {
 		return describeOrphan(r, member, job.Job{OnLost: job.OnLostWait}) // a cancel is right for any job

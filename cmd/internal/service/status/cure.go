@@ -118,7 +118,7 @@ func (s *survey) describe(k *concern, details bool) api.Attention {
 }
 
 // cautionFor returns what to consider before a job is retried or run again, or "". x is the execution of the concern,
-// or nil, and job is its definition.
+// or nil, and j is its definition.
 func (s *survey) cautionFor(k *concern, j job.Job, x *orrerypb.ExecutionRecord) string {
 	if k.Broken != 0 && k.Broken != x.GetId() {
 		x, _ = s.c.PeekExecution(k.Broken)
