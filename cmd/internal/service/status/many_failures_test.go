@@ -79,12 +79,16 @@ func TestALongListSaysWhereTheOtherCausesAre(t *testing.T) {
 		for i := range 501 {
 			c.ask("POST", "jobs/invoice/run", fmt.Sprintf(`{"c":"%d"}`, i))
 		}
+		time.Sleep(time.Second) // a member that asks for its session before the leader has taken over must ask again
 		for len(c.server.Machine.Running()) > 0 {
 			c.end("", execution.Result{ExitCode: 1, Reason: execution.ReasonExit})
 		}
 		all, err := c.reporter.Attention(c.client(), "invoice")
-		if err != nil || len(all) != 501 || !strings.HasSuffix(all[500].Cause, "execution get "+all[500].Execution) {
-			t.Errorf("%d entries, the last of them %+v: %v", len(all), all[len(all)-1], err)
+		if err != nil || len(all) != 501 {
+			t.Fatalf("%d entries: %v", len(all), err)
+		}
+		if !strings.HasSuffix(all[500].Cause, "execution get "+all[500].Execution) {
+			t.Errorf("the last entry is %+v", all[500])
 		}
 	})
 }
