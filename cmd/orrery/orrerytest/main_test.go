@@ -39,6 +39,9 @@ import (
 var update = flag.Bool("update", false, "rewrite testdata")
 
 func TestMain(m *testing.M) {
+	if filepath.Base(os.Args[0]) == "orrery" { // a text script has started this program: see TestScripts
+		os.Exit(runWith(context.Background(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+	}
 	if err := os.Chdir(".."); err != nil { // testdata is in cmd/orrery, where the manual refers to it
 		panic(err)
 	}

@@ -2,9 +2,13 @@ package orrerytest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -18,27 +22,41 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/memserver"
 )
 
-// TestScripts runs each file of testdata/scripts against its own server in memory, whose jobs behave as in
-// [memserver.Machine]. The language is that of package testscript, with these commands:
+// TestScripts runs each file of testdata/scripts against its own server in memory. No job starts a process there:
+// [memserver.Machine] lists the commands that fail or hang, and all others succeed. To run one script:
+//
+//	go test ./cmd/orrery/orrerytest -run TestScripts/NAME
+//
+// The language is that of package testscript, with these commands:
 //
 //	orrery ARG...                    runs a command, which must succeed
 //	exits CODE orrery ARG...         runs a command, which must end with that exit code
-//	until PATTERN orrery ARG...      repeats a command until it prints the pattern, whatever its exit code
+//	until PATTERN orrery ARG...      repeats a command until its stdout has the pattern
 //	http STATUS METHOD PATH [BODY]   sends a request, which must get that status; stdout is the response's body
-//
-// Commands run in this process, so a script names its files as $WORK/NAME.
 func TestScripts(t *testing.T) {
 	t.Parallel()
+	folder, err := filepath.Abs("testdata/scripts") // go test notices an edit only under this path: see TestMain
+	if err != nil {
+		t.Fatal(err)
+	}
+	files, _ := filepath.Glob(filepath.Join(folder, "*")) // all of them, so that none is left out for its name
 	testscript.Run(t, testscript.Params{
-		Dir: "testdata/scripts",
+		Files: files,
 		Setup: func(env *testscript.Env) error {
-			env.Setenv("ADDR", memserver.Serve(env.T().(testing.TB)))
-			return nil
+			t := env.T().(testing.TB)
+			bin := t.TempDir()
+			env.Setenv("PATH", bin+":"+env.Getenv("PATH"))
+			env.Setenv("ORRERY_ADDR", memserver.Serve(t))
+			self, err := os.Executable()
+			if err != nil {
+				return err
+			}
+			return os.Symlink(self, filepath.Join(bin, "orrery")) // see TestMain
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"orrery": scriptCommand(1, func(s script, args []string) { s.exits(exit.OK, args) }),
-			"exits":  scriptCommand(3, func(s script, args []string) { s.exits(s.number(args[0]), args[2:]) }),
-			"until":  scriptCommand(3, func(s script, args []string) { s.until(args[0], args[2:]) }),
+			"orrery": scriptCommand(1, func(s script, args []string) { s.Check(s.Exec("orrery", args...)) }),
+			"exits":  scriptCommand(2, func(s script, args []string) { s.exits(s.number(args[0]), args[1:]) }),
+			"until":  scriptCommand(2, func(s script, args []string) { s.until(args[0], args[1:]) }),
 			"http": scriptCommand(3, func(s script, args []string) {
 				s.request(s.number(args[0]), args[1], args[2], strings.Join(args[3:], " "))
 			}),
@@ -48,12 +66,14 @@ func TestScripts(t *testing.T) {
 
 type script struct{ *testscript.TestScript }
 
-// scriptCommand returns a command that takes at least so many arguments. It cannot be negated, because any failure would
-// then pass for the expected one.
+// scriptCommand returns a command that takes at least so many arguments.
 func scriptCommand(least int, do func(script, []string)) func(*testscript.TestScript, bool, []string) {
 	return func(ts *testscript.TestScript, isNegated bool, args []string) {
-		if isNegated || len(args) < least {
-			ts.Fatalf("want no ! and at least %d arguments: see TestScripts", least)
+		if isNegated {
+			ts.Fatalf("with !, a typo would pass for the expected failure: write exits CODE orrery ...")
+		}
+		if len(args) < least {
+			ts.Fatalf("too few arguments: see TestScripts")
 		}
 		do(script{ts}, args)
 	}
@@ -65,40 +85,40 @@ func (s script) number(text string) int {
 	return n
 }
 
-func (s script) orrery(ctx context.Context, args []string, stdout, stderr io.Writer) (code int) {
-	return runWith(ctx, append([]string{"--addr", s.Getenv("ADDR")}, args...), strings.NewReader(""), stdout, stderr)
+// run runs a program with its arguments, and returns its exit code.
+func (s script) run(line []string) int {
+	err := s.Exec(line[0], line[1:]...)
+	if ended, ok := errors.AsType[*exec.ExitError](err); ok {
+		return ended.ExitCode()
+	}
+	s.Check(err)
+	return exit.OK
 }
 
-func (s script) exits(want int, args []string) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	code := s.orrery(ctx, args, s.Stdout(), s.Stderr())
-	s.Check(ctx.Err()) // the exit code of a command that hangs could pass for an expected failure
-	if code != want {
+func (s script) exits(want int, line []string) {
+	if code := s.run(line); code != want {
 		s.Fatalf("exit code %d, want %d", code, want)
 	}
 }
 
-// until leaves the output of the last try for the lines that follow.
-func (s script) until(pattern string, args []string) {
+func (s script) until(pattern string, line []string) {
 	wanted, err := regexp.Compile("(?m)" + pattern)
 	s.Check(err)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute) // a server in memory takes milliseconds
 	defer cancel()
-	s.Check(live.Poll(ctx, 20*time.Millisecond, func() error {
-		var stdout, stderr strings.Builder
-		s.orrery(context.WithoutCancel(ctx), args, &stdout, &stderr)
-		if output := stdout.String() + stderr.String(); !wanted.MatchString(output) {
-			return fmt.Errorf("no %q in:\n%s", pattern, output)
+	s.Check(live.Poll(ctx, 100*time.Millisecond, func() error {
+		if s.run(line) == exit.Usage {
+			s.Fatalf("the command line is wrong")
 		}
-		fmt.Fprint(s.Stdout(), &stdout)
-		fmt.Fprint(s.Stderr(), &stderr)
+		if !wanted.MatchString(s.ReadFile("stdout")) {
+			return fmt.Errorf("stdout has no %q", pattern)
+		}
 		return nil
 	}))
 }
 
 func (s script) request(want int, method, path, body string) {
-	r, err := http.NewRequest(method, s.Getenv("ADDR")+path, strings.NewReader(body))
+	r, err := http.NewRequest(method, s.Getenv("ORRERY_ADDR")+path, strings.NewReader(body))
 	s.Check(err)
 	r.Header.Set("Content-Type", "application/json")
 	response, err := http.DefaultClient.Do(r)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http/httptest"
 	"testing"
+	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
@@ -75,7 +76,8 @@ func (backend) Members() []api.Member {
 }
 
 func (b backend) Standing() gateway.Standing {
-	return gateway.Standing{Leader: Name, CaughtUp: true, Reports: b.server.Observer.Reports()}
+	elected := time.Now().Add(-time.Hour) // so that no check gives the leader time to settle
+	return gateway.Standing{Leader: Name, Since: elected, CaughtUp: true, Reports: b.server.Observer.Reports()}
 }
 
 func (b backend) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
