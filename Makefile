@@ -30,7 +30,7 @@ test-heavy: ## run the tests named *_heavy, which only compute, for seconds each
 	$(GOTEST) -count=1 -timeout 1h $(call named,_heavy) $(call packages_of,_heavy)
 
 # $(call journeys,N) lists the Nth column of .ci/journeys.
-journeys = $(sort $(shell awk '/^cmd/ { print $$$1 }' .ci/journeys))
+journeys = $(sort $(shell awk '/^[^\#]/ { print $$$1 }' .ci/journeys))
 
 .PHONY: test-journeys
 test-journeys: ## run the long tests that .ci/journeys lists, as CI does for every change

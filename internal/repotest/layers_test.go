@@ -41,6 +41,7 @@ var walls = []struct {
 }{
 	{"cmd/orrery", []string{"sim", "netsim"}, "the agent carries no simulator"},
 	{"cmd/internal/api", []string{"store", "actors"}, "every command of the command line links it"},
+	{"cmd/internal/agent", []string{"docs"}, "an edit of the manual should compile little again"},
 	{"actors", []string{"github.com/asynkron"}, "only the hosts need protoactor, through actors/hosting"},
 }
 

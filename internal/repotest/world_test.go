@@ -54,7 +54,8 @@ var forbiddenNames = map[string][]string{
 	},
 	"runtime":                     {"GC", "Gosched", "NumGoroutine", "GOMAXPROCS"},
 	module + "/internal/schedule": {"UseZones"},
-	"hash/maphash":                {"MakeSeed", "String", "Bytes", "Comparable"},
+	"google.golang.org/protobuf/types/known/timestamppb": {"Now"},
+	"hash/maphash": {"MakeSeed", "String", "Bytes", "Comparable"},
 }
 
 func TestOnlyCmdTouchesTheWorld(t *testing.T) {

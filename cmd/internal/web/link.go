@@ -24,7 +24,7 @@ var (
 )
 
 // entries are the modules of the first script, with all that they import: the overview, and the page
-// that notifications link to. The second script is loaded when another page needs it.
+// that notifications link to. The second script has all other pages, and loads after the first page is drawn.
 var entries = []string{"pages/now.js", "pages/execution.js", "main.js"}
 
 // loader begins the first script. Its parameter is the address of the second.

@@ -8,6 +8,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -21,7 +22,7 @@ func Matches(t *testing.T, pattern string, least int) iter.Seq2[string, []string
 		re, root, found := regexp.MustCompile(pattern), repository(t), 0
 		top, _ := fs.Glob(root, "docs/*.md")
 		below, _ := fs.Glob(root, "docs/*/*.md")
-		for _, page := range append(append(top, below...), "README.md") {
+		for _, page := range slices.Concat(top, below, []string{"README.md"}) {
 			if path.Base(page) == "cli.md" {
 				continue // generated from the commands
 			}
@@ -53,11 +54,18 @@ func repository(t *testing.T) fs.FS {
 	return nil
 }
 
+// A command begins a line or a span of code, or follows an operator of the shell, sudo, a variable or go run. It may
+// continue after a backslash.
+const (
+	commandStart = "(?m)(?:^ *|`|\\| |&& |; |\\$\\(|sudo |[A-Z]=\\S+ |go run \\./cmd/)"
+	commandRest  = "(?:\\\\\n|[^`#\n|;&)])*"
+)
+
 // Commands checks that each command line of the pages exists with its flags, and is spelled as in the help.
 func Commands(t *testing.T, root *cobra.Command) {
 	t.Helper()
-	for page, match := range Matches(t, "(?m)(?:^|`|\\| |go run \\./cmd/)("+root.Name()+" [a-z][^`#\n|]*)", 40) {
-		line := match[1]
+	for page, match := range Matches(t, commandStart+"("+root.Name()+" [a-z]"+commandRest+")", 40) {
+		line := strings.ReplaceAll(match[1], "\\\n", " ")
 		cmd, rest, err := root.Find(strings.Fields(line)[1:])
 		hasArgument := len(rest) > 0 && !strings.HasPrefix(rest[0], "-")
 		if err != nil || !cmd.HasParent() || (hasArgument && !TakesArguments(cmd)) {

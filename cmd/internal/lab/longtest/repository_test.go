@@ -67,7 +67,7 @@ const maxJourneys = 40
 
 // go test passes if -run matches nothing, so a journey that was renamed would silently leave CI.
 func TestJourneysExistAndAreFew(t *testing.T) {
-	journeys := regexp.MustCompile(`(?m)^([^#\s]\S*)\s*(\S*)`).FindAllStringSubmatch(read(t, ".ci/journeys"), -1)
+	journeys := regexp.MustCompile(`(?m)^[^#\n].*`).FindAllString(read(t, ".ci/journeys"), -1)
 	if len(journeys) == 0 || len(journeys) > maxJourneys {
 		t.Errorf("there are %d journeys, want 1 to %d: a new one replaces an old one", len(journeys), maxJourneys)
 	}
@@ -80,8 +80,8 @@ func TestJourneysExistAndAreFew(t *testing.T) {
 		}
 	}
 	for _, journey := range journeys {
-		if folder, test := journey[1], journey[2]; !declared[folder+" "+test] {
-			t.Errorf("%s has no long test %s", folder, test)
+		if !declared[strings.Join(strings.Fields(journey), " ")] {
+			t.Errorf("%q is not a package and one of its long tests", journey)
 		}
 	}
 }
