@@ -51,11 +51,11 @@ func (e jobEdit) book(r *orrerypb.Request, env Env) (*orrerypb.Command_Book, err
 }
 
 // holdingPauses returns the pauses in inForce that hold back the bookings of a job, or nil.
-func holdingPauses(env Env, inForce pause.Pauses, job *job.Job) pause.Pauses {
+func holdingPauses(env Env, inForce pause.Pauses, j *job.Job) pause.Pauses {
 	if inForce == nil || env.Knob(KnobBookInPause) {
 		return nil
 	}
-	return inForce.OfJob(job.Name, job.Scope())
+	return inForce.OfJob(j.Name, j.Scope())
 }
 
 // booked returns the items that start the due bookings of jobs, and the moves that hold paused jobs.

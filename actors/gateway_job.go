@@ -67,11 +67,11 @@ func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob,
 
 // movedSkip returns the change that keeps the pause of `orrery job skip` on the skipped due times, when the given
 // definition replaces the stored job and moves those times. It returns nil if no such pause moves.
-func (e jobEdit) movedSkip(job job.Job) *orrerypb.MovedSkip {
+func (e jobEdit) movedSkip(j job.Job) *orrerypb.MovedSkip {
 	if e.Definition == nil {
 		return nil
 	}
-	return e.Catalog.MovedSkip(e.Definition, &job, e.at)
+	return e.Catalog.MovedSkip(e.Definition, &j, e.at)
 }
 
 // encode returns a decision about the stored job for the log, or nil if it decides nothing. If the Scheduler may be
@@ -104,11 +104,11 @@ func (e jobEdit) encodeOwing(d schedule.Decision, next schedule.Date) *orrerypb.
 }
 
 // dateOf returns the date that a due time of a job is for, or 0 for the zero time.
-func (e jobEdit) dateOf(job job.Job, due time.Time) schedule.Date {
+func (e jobEdit) dateOf(j job.Job, due time.Time) schedule.Date {
 	if due.IsZero() {
 		return 0
 	}
-	return job.DateAt(e.Config, due)
+	return j.DateAt(e.Config, due)
 }
 
 // steppedBack reports whether the stored job was written or decided at a time that is ahead again.
@@ -304,24 +304,24 @@ func (e jobEdit) settle() schedule.Decision {
 // next returns the first due time of the new version, or zero: then the job is enabled and has
 // a schedule, but no next_ns. If the schedule is unchanged, it continues where the old version
 // stopped.
-func (e jobEdit) next(job job.Job, settled schedule.Decision) (time.Time, error) {
-	if e.Config.Calendars.Check(job.Days) != nil {
+func (e jobEdit) next(j job.Job, settled schedule.Decision) (time.Time, error) {
+	if e.Config.Calendars.Check(j.Days) != nil {
 		return time.Time{}, nil // the state refuses the job, unless it has an answer to this request
 	}
 	created := e.at
 	if e.Definition != nil {
 		created = wire.Time(e.Definition.Record.GetCreatedNs()) // anchors its schedule
 	}
-	schedule, err := schedule.Parse(job.ScheduleSpec(e.Config, created))
-	if err != nil || job.Disabled {
+	schedule, err := schedule.Parse(j.ScheduleSpec(e.Config, created))
+	if err != nil || j.Disabled {
 		return time.Time{}, err
 	}
-	if e.Definition != nil && !e.State.GetDisabled() && !e.State.GetOver() && e.Job.SameSchedule(job) {
+	if e.Definition != nil && !e.State.GetDisabled() && !e.State.GetOver() && e.Job.SameSchedule(j) {
 		return settled.Next, nil
 	}
 	// If the only due time has just passed, it fires late, as after a time without a leader. An older
 	// due time is not run again when the job is written or restored.
-	late := schedule.Misfire(job.MisfirePolicy(e.Config)).After
+	late := schedule.Misfire(j.MisfirePolicy(e.Config)).After
 	if due := store.OnlyDue(schedule); due.After(e.decided(settled)) && e.at.Sub(due) < late {
 		return due, nil
 	}

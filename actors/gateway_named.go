@@ -82,15 +82,15 @@ func (e jobEdit) decide() (d schedule.Decision, heldBy string) {
 
 // keptDue returns the first due time that an edit leaves undecided instead of settling it, or zero. An edit keeps past
 // due times if the scheduler is paused or a pause holds the job, and the next version still has them.
-func (e jobEdit) keptDue(job job.Job, settled schedule.Decision) time.Time {
-	if settled.Skipped.Reason != execution.ReasonPaused || job.Disabled || e.dropsHeld {
+func (e jobEdit) keptDue(j job.Job, settled schedule.Decision) time.Time {
+	if settled.Skipped.Reason != execution.ReasonPaused || j.Disabled || e.dropsHeld {
 		return time.Time{}
 	}
 	_, heldBy := e.decide()
 	if heldBy == "" && !(e.Paused && feature.Has(e.Version, feature.PausedEdits)) {
 		return time.Time{}
 	}
-	return e.firstSharedDue(job)
+	return e.firstSharedDue(j)
 }
 
 // settleBefore returns the part of settled, which skips all past due times, that precedes the due time kept.
@@ -133,8 +133,8 @@ func (e jobEdit) firstSharedDue(j job.Job) time.Time {
 
 // timelineAs returns the due times from head on that the Scheduler will find once job is stored, each by the calendars
 // of its time. The result is nil if the schedule cannot be read.
-func (e jobEdit) timelineAs(job job.Job, head time.Time) *schedule.Schedule {
-	record := &orrerypb.JobRecord{Job: wire.FromJob(job), CreatedNs: e.Definition.Record.GetCreatedNs()}
+func (e jobEdit) timelineAs(j job.Job, head time.Time) *schedule.Schedule {
+	record := &orrerypb.JobRecord{Job: wire.FromJob(j), CreatedNs: e.Definition.Record.GetCreatedNs()}
 	state := &orrerypb.JobState{NextNs: wire.Nanos(head), Revision: e.Catalog.Revision()}
 	times, _ := e.Catalog.Timeline(store.Define(record, e.Config), state)
 	return times

@@ -50,11 +50,11 @@ func (s *Scheduler) nextFireAt() actor.Uptime {
 // inTurn cuts a decision after its first due time if the Scheduler is busy, and a call is late by several. A Fire has
 // members only for the first. The others would wait for an Assign, and all calls behind them too: a cluster that has
 // fallen behind would then slow down further. Missed due times, and those that cannot overlap, are decided together.
-func (s *Scheduler) inTurn(job *job.Job, d schedule.Decision) schedule.Decision {
+func (s *Scheduler) inTurn(j *job.Job, d schedule.Decision) schedule.Decision {
 	if s.dues.perSecond < busyDues || len(d.Fires) < 2 || d.Fires[0].CatchUp || !d.Skipped.To.IsZero() {
 		return d
 	}
-	if store.Yields(job.Executor, job.Priority) && actor.MayStart(job, 1) {
+	if store.Yields(j.Executor, j.Priority) && actor.MayStart(j, 1) {
 		d.Next = d.Fires[1].Due
 		d.Fires = d.Fires[:1]
 	}

@@ -27,11 +27,11 @@ func OfferedFeatures(h *orrerypb.Heartbeat) placement.Features {
 
 // ParentFeatures returns what an execution of a job needs of its members to take what its parents have handed on. x may
 // be nil.
-func ParentFeatures(x *orrerypb.ExecutionRecord, job *job.Job) placement.Features {
+func ParentFeatures(x *orrerypb.ExecutionRecord, j *job.Job) placement.Features {
 	sealed := slices.ContainsFunc(x.GetParents(), func(p *orrerypb.Parent) bool {
 		return len(p.GetSealed().GetSealed()) > 0
 	})
-	if sealed && job.TakesParams() {
+	if sealed && j.TakesParams() {
 		return placement.SecretResults
 	}
 	return 0

@@ -116,16 +116,16 @@ func (s *script) listedAsUnplaced() bool {
 }
 
 // waiting is a script with a job that is due first at 10s.
-func waiting(t *testing.T, job job.Job) *script {
+func waiting(t *testing.T, j job.Job) *script {
 	s := newScript()
 	t.Cleanup(func() { _ = s.state.Close() })
 	s.run("raise-version 3")
-	job.Name = "job"
-	job.Executor = "shell"
+	j.Name = "job"
+	j.Executor = "shell"
 	s.propose(&orrerypb.Entry{
 		Term: 1,
 		Commands: []*orrerypb.Command{{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
-			Job: wire.FromJob(job), Base: &orrerypb.JobBase{}, NextNs: ns(10 * time.Second),
+			Job: wire.FromJob(j), Base: &orrerypb.JobBase{}, NextNs: ns(10 * time.Second),
 		}}}},
 	})
 	return s

@@ -14,13 +14,13 @@ func CheckValues(def *Definition, given *orrerypb.Values) error {
 
 // ValuesOf returns the values of a job's parameters in the execution x. If x follows the items of a parent job, values
 // that differ from item to item are omitted. The error says which value does not fit its parameter.
-func ValuesOf(job *job.Job, x *orrerypb.ExecutionRecord) (job.Values, error) {
-	return values.Of(job, x)
+func ValuesOf(j *job.Job, x *orrerypb.ExecutionRecord) (job.Values, error) {
+	return values.Of(j, x)
 }
 
 // ValuesOfSlot is like [ValuesOf], but includes the values that are specific to one item. item may be nil.
-func ValuesOfSlot(job *job.Job, x *orrerypb.ExecutionRecord, item *orrerypb.Item) (job.Values, error) {
-	return values.OfSlot(job, x, item)
+func ValuesOfSlot(j *job.Job, x *orrerypb.ExecutionRecord, item *orrerypb.Item) (job.Values, error) {
+	return values.OfSlot(j, x, item)
 }
 
 // ShowValues converts values into the form that clients see, in which secret values have no text.
@@ -29,8 +29,8 @@ func ShowValues(given job.Values) (shown []*orrerypb.Value) { return values.Reda
 // RootValues returns the parameter values that an execution passes down its chain. The first execution of a chain, the
 // root, passes on the values that it was given and its job's defaults. Every later execution passes on what it
 // inherited. The result is nil if there are no values.
-func RootValues(job *job.Job, x *orrerypb.ExecutionRecord) *orrerypb.Values {
-	return values.OfRoot(job, x)
+func RootValues(j *job.Job, x *orrerypb.ExecutionRecord) *orrerypb.Values {
+	return values.OfRoot(j, x)
 }
 
 // PositionOf returns the position of a slot's item or member within the whole run, and the number of items or members

@@ -14,14 +14,14 @@ import (
 )
 
 // current is like harnessWithSessions, with a state of a version and members of this release.
-func current(t *testing.T, version uint32, job job.Job, members ...string) *harness {
+func current(t *testing.T, version uint32, j job.Job, members ...string) *harness {
 	k := newHarness(t, members...)
 	k.offers = true
 	k.lineage = map[string][]uint64{}
 	k.apply(&orrerypb.Command{
 		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: version}},
 	})
-	k.put(job)
+	k.put(j)
 	k.lead()
 	for _, name := range members {
 		k.lineage[name] = []uint64{1}

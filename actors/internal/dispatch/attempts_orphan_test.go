@@ -14,9 +14,9 @@ import (
 
 // runningOnM1 returns a harness whose only member runs an attempt.
 func runningOnM1(
-	t *testing.T, version uint32, job job.Job,
+	t *testing.T, version uint32, j job.Job,
 ) (*harness, execution.ID, *orrerypb.RunAttempt) {
-	k := current(t, version, job, "m1")
+	k := current(t, version, j, "m1")
 	id := k.trigger()
 	k.answering(100*time.Millisecond, "m1")
 	run := k.theRun("m1")

@@ -17,12 +17,12 @@ import (
 )
 
 // putDue writes n jobs like the given one, which are next due at an instant.
-func (k *harness) putDue(n int, name string, job job.Job, at time.Time) {
+func (k *harness) putDue(n int, name string, j job.Job, at time.Time) {
 	k.t.Helper()
 	for i := range n {
-		job.Name = fmt.Sprint(name, i)
-		job.Schedule = "* * * * * *"
-		put := &orrerypb.PutJob{Job: wire.FromJob(job), Base: &orrerypb.JobBase{}, NextNs: wire.Nanos(at)}
+		j.Name = fmt.Sprint(name, i)
+		j.Schedule = "* * * * * *"
+		put := &orrerypb.PutJob{Job: wire.FromJob(j), Base: &orrerypb.JobBase{}, NextNs: wire.Nanos(at)}
 		if a := k.apply(&orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: put}}); a.GetCode() != "" {
 			k.t.Fatal(a)
 		}

@@ -206,13 +206,13 @@ func (k *harness) apply(c *orrerypb.Command) *orrerypb.Answer {
 }
 
 // put writes a job.
-func (k *harness) put(job job.Job) {
+func (k *harness) put(j job.Job) {
 	k.t.Helper()
-	job.Name = cmp.Or(job.Name, "job")
-	job.Executor = cmp.Or(job.Executor, option.ExecutorShell)
-	former, _ := k.state.InForce(job.Name)
+	j.Name = cmp.Or(j.Name, "job")
+	j.Executor = cmp.Or(j.Executor, option.ExecutorShell)
+	former, _ := k.state.InForce(j.Name)
 	a := k.apply(&orrerypb.Command{
-		Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: wire.FromJob(job), Base: former.Base()}},
+		Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: wire.FromJob(j), Base: former.Base()}},
 	})
 	if a.GetCode() != "" {
 		k.t.Fatal(a)
@@ -425,9 +425,9 @@ func (k *harness) wantLost(id execution.ID, reason execution.Reason) {
 }
 
 // harnessWithSessions is a harness with members in session, all collected.
-func harnessWithSessions(t *testing.T, job job.Job, members ...string) *harness {
+func harnessWithSessions(t *testing.T, j job.Job, members ...string) *harness {
 	k := newHarness(t, members...)
-	k.put(job)
+	k.put(j)
 	k.lead()
 	for _, name := range members {
 		k.open(name)

@@ -13,12 +13,12 @@ import (
 )
 
 // upToDate is like harnessWithSessions, with a state of the newest version.
-func upToDate(t *testing.T, job job.Job, members ...string) *harness {
+func upToDate(t *testing.T, j job.Job, members ...string) *harness {
 	k := newHarness(t, members...)
 	k.apply(&orrerypb.Command{
 		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
 	})
-	k.put(job)
+	k.put(j)
 	k.lead()
 	for _, name := range members {
 		k.open(name)

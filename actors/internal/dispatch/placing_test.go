@@ -285,9 +285,9 @@ func TestPartsForBusyMembersWaitThere(t *testing.T) {
 }
 
 // harnessWithoutMatch is a harness whose only member does not match the job.
-func harnessWithoutMatch(t *testing.T, job job.Job) *harness {
-	job.Tags = map[string]string{"role": "web"}
-	k := harnessWithSessions(t, job, "m1")
+func harnessWithoutMatch(t *testing.T, j job.Job) *harness {
+	j.Tags = map[string]string{"role": "web"}
+	k := harnessWithSessions(t, j, "m1")
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: 3}}})
 	return k
 }

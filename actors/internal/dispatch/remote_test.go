@@ -20,7 +20,7 @@ import (
 var inBerlin = map[string]string{"site": "berlin"}
 
 // remoteHarness has the member m1, and remote workers in Berlin, all in session.
-func remoteHarness(t *testing.T, job job.Job, workers ...string) *harness {
+func remoteHarness(t *testing.T, j job.Job, workers ...string) *harness {
 	k := newHarness(t, "m1")
 	k.apply(&orrerypb.Command{
 		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
@@ -33,7 +33,7 @@ func remoteHarness(t *testing.T, job job.Job, workers ...string) *harness {
 			Remote:      placement.Remote{Admission: uint64(i + 1), Scope: "*", Tags: inBerlin},
 		})
 	}
-	k.put(job)
+	k.put(j)
 	k.lead()
 	for _, m := range k.roster {
 		k.open(m.Name)

@@ -67,8 +67,8 @@ type Claim struct {
 }
 
 // StartsEverywhere reports whether a job runs on all members, and has no parallel by which they take turns.
-func StartsEverywhere(job job.Job, cfg job.ClusterConfig) bool {
-	return job.Placement(cfg).Targets == placement.TargetsAll && job.Parallel.N == 0
+func StartsEverywhere(j job.Job, cfg job.ClusterConfig) bool {
+	return j.Placement(cfg).Targets == placement.TargetsAll && j.Parallel.N == 0
 }
 
 // SharedUseWarning is the warning for such a job that uses a resource of the cluster.

@@ -56,12 +56,12 @@ func (j *Job) Amend(cfg job.ClusterConfig, change func(job.Job) (job.Job, bool))
 // WithExplicitDefaults returns a job with its defaults filled in, except in two fields that stay as written: the
 // executor options, which the setting "compat: dkron" would translate, and the history limit, whose default cannot be
 // expressed as a number.
-func WithExplicitDefaults(job job.Job, cfg job.ClusterConfig) Job {
-	options, history := job.ExecutorConfig, job.History
-	job = job.WithDefaults(cfg)
-	job.ExecutorConfig = options
-	job.History = history
-	return FromDomain(job)
+func WithExplicitDefaults(j job.Job, cfg job.ClusterConfig) Job {
+	options, history := j.ExecutorConfig, j.History
+	j = j.WithDefaults(cfg)
+	j.ExecutorConfig = options
+	j.History = history
+	return FromDomain(j)
 }
 
 // WithoutOrder returns a copy of params in which each Position is 0, so that the order of declaration is forgotten.

@@ -149,9 +149,9 @@ func writeJob(c *call, q writeJobParams) error {
 	return showWritten(c, http.StatusCreated, done, job.Job)
 }
 
-// showWritten responds to a write with the job after it. job is what the write knows of its definition.
-func showWritten(c *call, status int, done gateway.Written, job job.Job) error {
-	view, err := c.client().JobAfter(done, job)
+// showWritten responds to a write with the job after it. j is what the write knows of its definition.
+func showWritten(c *call, status int, done gateway.Written, j job.Job) error {
+	view, err := c.client().JobAfter(done, j)
 	if err != nil {
 		return err
 	}

@@ -22,12 +22,12 @@ import (
 )
 
 // state answers a Sender's queries for an execution and its job.
-func state(job job.Job) func(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
+func state(j job.Job) func(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
 	return func(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 		response := &orrerypb.Response{Answer: &orrerypb.Answer{}}
 		switch {
 		case r.GetGetJob() != nil, r.GetListJobs() != nil:
-			response.Jobs = []*orrerypb.JobView{{Record: &orrerypb.JobRecord{Uid: 1, Job: wire.FromJob(job)}}}
+			response.Jobs = []*orrerypb.JobView{{Record: &orrerypb.JobRecord{Uid: 1, Job: wire.FromJob(j)}}}
 		default:
 			_, record := failed("\x1b[31mdisk\x1b[0m full <@everyone>\n")
 			response.Executions = []*orrerypb.ExecutionRecord{record}
@@ -68,11 +68,11 @@ func withOthers(m message, lines ...string) message {
 }
 
 // mailer returns an office that sends mail through a server.
-func mailer(t *testing.T, server *mailtest.Server, m Mail, job job.Job) *harness {
+func mailer(t *testing.T, server *mailtest.Server, m Mail, j job.Job) *harness {
 	m.Host = server.Host
 	m.Port = server.Port
 	m.From = "Jobs <jobs@example.org>"
-	h := open(t, Hooks{Mail: m, Link: "https://orrery.example.org/"}, state(job))
+	h := open(t, Hooks{Mail: m, Link: "https://orrery.example.org/"}, state(j))
 	h.roots = server.Roots
 	return h
 }

@@ -281,8 +281,8 @@ func outputOf(record *orrerypb.ExecutionRecord, outcome execution.Outcome) strin
 }
 
 // excerptOf is outputOf with the excerpts of the parts, as in [explain.LastLines].
-func excerptOf(record *orrerypb.ExecutionRecord, outcome execution.Outcome, job job.Job) string {
-	return quoteParts(record, outcome, func(slot *orrerypb.SlotRecord) string { return explain.SlotLines(slot, job) })
+func excerptOf(record *orrerypb.ExecutionRecord, outcome execution.Outcome, j job.Job) string {
+	return quoteParts(record, outcome, func(slot *orrerypb.SlotRecord) string { return explain.SlotLines(slot, j) })
 }
 
 func quoteParts(

@@ -128,7 +128,7 @@ func (s *Sender) job(ctx context.Context, name string, uid uint64) (*orrerypb.Jo
 }
 
 // whyMissed says when an execution was due that did not start, and why.
-func whyMissed(n *orrerypb.Notification, record *orrerypb.ExecutionRecord, job job.Job) string {
+func whyMissed(n *orrerypb.Notification, record *orrerypb.ExecutionRecord, j job.Job) string {
 	due, last := record.GetDueNs(), record.GetSkippedToNs()
 	text := ""
 	switch {
@@ -138,7 +138,7 @@ func whyMissed(n *orrerypb.Notification, record *orrerypb.ExecutionRecord, job j
 		text = fmt.Sprintf("It was due at %s. ", formatTime(due))
 	}
 	if execution.Reason(n.GetReason()) == execution.ReasonUnplaced {
-		text += whyUnplaced(job)
+		text += whyUnplaced(j)
 		if record != n.GetRecord() && execution.State(record.GetState()) != execution.StateClosed {
 			text += " It has not been skipped, and starts when it has a member."
 		}
@@ -147,14 +147,14 @@ func whyMissed(n *orrerypb.Notification, record *orrerypb.ExecutionRecord, job j
 	if record == n.GetRecord() { // the notification's copy predates the decision
 		record = &orrerypb.ExecutionRecord{Outcome: uint32(execution.OutcomeSkipped), Reason: n.GetReason()}
 	}
-	return text + explain.FromRecord(record, job).Text
+	return text + explain.FromRecord(record, j).Text
 }
 
 // whyUnplaced says which members the job needs. Which are alive is not known here.
-func whyUnplaced(job job.Job) string {
+func whyUnplaced(j job.Job) string {
 	var tags []string
-	for _, name := range slices.Sorted(maps.Keys(job.Tags)) {
-		value, _, _ := strings.Cut(job.Tags[name], ":") // without the number of members
+	for _, name := range slices.Sorted(maps.Keys(j.Tags)) {
+		value, _, _ := strings.Cut(j.Tags[name], ":") // without the number of members
 		tags = append(tags, name+"="+value)
 	}
 	if tags == nil {
@@ -195,12 +195,12 @@ func whyLate(n job.Notice, f *orrerypb.Forecast) string {
 }
 
 // whyOf explains how an execution ended, if its record still says.
-func whyOf(record *orrerypb.ExecutionRecord, job job.Job) string {
+func whyOf(record *orrerypb.ExecutionRecord, j job.Job) string {
 	noAttempts := func(slot *orrerypb.SlotRecord) bool { return len(slot.GetAttempts()) == 0 }
 	if record == nil || (!api.HasItems(record) && slices.ContainsFunc(record.GetSlots(), noAttempts)) {
 		return ""
 	}
-	return explain.FromRecord(record, job).Text
+	return explain.FromRecord(record, j).Text
 }
 
 // isNotable reports whether the report goes to receivers that do not want every end.

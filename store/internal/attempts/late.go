@@ -47,8 +47,8 @@ func addLateSlots(tx *txn.Tx, x *txn.Execution, first *orrerypb.Place) (absent [
 // a job that uses ORRERY_INDEX or ORRERY_TOTAL, because the run has already divided its work among the members that
 // were present. It is also ruled out for an ephemeral job, which is removed when a run succeeds: dropping late slots to
 // let the next execution start could close the run as a success, and so remove the job at that moment.
-func takesLateMembers(tx *txn.Tx, job *job.Job) bool {
-	return !job.Ephemeral && job.Placement(tx.State.Config()).Needs&placement.IndexVariables == 0
+func takesLateMembers(tx *txn.Tx, j *job.Job) bool {
+	return !j.Ephemeral && j.Placement(tx.State.Config()).Needs&placement.IndexVariables == 0
 }
 
 // moveLateSlotForward swaps the late slot i, which is about to start, with the first late slot that waits, so that the

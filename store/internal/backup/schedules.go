@@ -90,8 +90,8 @@ func jobSinceBackup(tx *txn.Tx, w *witnesses, j *txn.Job) (since job.Job, known 
 }
 
 // isDueTime reports whether a job's schedule names the instant at. record supplies the job's creation time.
-func isDueTime(tx *txn.Tx, job job.Job, record *orrerypb.JobRecord, at time.Time) bool {
-	times, err := schedule.Parse(job.ScheduleSpec(tx.State.Config(), wire.Time(record.CreatedNs)))
+func isDueTime(tx *txn.Tx, j job.Job, record *orrerypb.JobRecord, at time.Time) bool {
+	times, err := schedule.Parse(j.ScheduleSpec(tx.State.Config(), wire.Time(record.CreatedNs)))
 	return err == nil && schedule.IsDueTime(times, at)
 }
 

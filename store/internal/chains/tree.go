@@ -182,8 +182,8 @@ func FollowsCancel(x *txn.Execution) bool {
 // meetsNeed reports whether one of parents satisfies the given need of a job. Normally the parent's outcome must match
 // the need's condition. If the job follows the parent's items, a failed or lost parent also satisfies the need,
 // provided that at least one item has succeeded or was marked as done.
-func meetsNeed(job *job.Job, need job.Need, parents []*orrerypb.Parent) bool {
-	followed := values.FollowedParent(job, parents)
+func meetsNeed(j *job.Job, need job.Need, parents []*orrerypb.Parent) bool {
+	followed := values.FollowedParent(j, parents)
 	return slices.ContainsFunc(parents, func(p *orrerypb.Parent) bool {
 		bringsItems := p == followed && facts.IsFailure(p.Outcome) && p.RowsDone > 0
 		return p.Job == need.Job && (need.On.Matches(execution.Outcome(p.Outcome)) || bringsItems)

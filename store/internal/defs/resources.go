@@ -21,11 +21,11 @@ func (c *Catalog) Capacity(name string) (n int64, ok bool) {
 
 // Uses returns the amount of each resource that a run of a job needs. If the job's scope has a quota of runs, the
 // result includes one unit of the resource that stands for that quota. The map must not be modified.
-func (c *Catalog) Uses(job *job.Job) map[string]int64 {
-	if !LimitsRuns(c, job.Scope()) {
-		return job.Uses
+func (c *Catalog) Uses(j *job.Job) map[string]int64 {
+	if !LimitsRuns(c, j.Scope()) {
+		return j.Uses
 	}
-	return withQuota(job.Uses, job.Scope())
+	return withQuota(j.Uses, j.Scope())
 }
 
 // UsesOf is like [Catalog.Uses], for an open execution and its version of the job. Whether a quota applies is read from

@@ -24,15 +24,15 @@ func (c *Catalog) Scopes() access.Scopes { return DefinedScopes(c).Confining() }
 func DefinedScopes(c *Catalog) *auth.Scopes { return &OrEmpty(c).scopes }
 
 // Confinement returns where and as whom a job may run, or nil if nothing restricts that.
-func (c *Catalog) Confinement(job *job.Job) *placement.Confinement {
-	return c.Scopes().Confine(job)
+func (c *Catalog) Confinement(j *job.Job) *placement.Confinement {
+	return c.Scopes().Confine(j)
 }
 
 // Placement returns the rules for choosing a job's members: [job.Job.Placement], with the restrictions of the job's
 // scope.
-func (c *Catalog) Placement(job *job.Job, cfg job.ClusterConfig) placement.Placement {
-	p := job.Placement(cfg)
-	p.Confinement = c.Confinement(job)
+func (c *Catalog) Placement(j *job.Job, cfg job.ClusterConfig) placement.Placement {
+	p := j.Placement(cfg)
+	p.Confinement = c.Confinement(j)
 	return p
 }
 

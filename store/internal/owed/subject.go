@@ -68,8 +68,8 @@ func inputOfItem(x *txn.Execution, row *orrerypb.ItemRow) uint64 {
 }
 
 // digestOfValues returns a digest of the values for a job, without its list of items, or 0 if there are no others.
-func digestOfValues(job *job.Job, resolved job.Values) uint64 {
-	list, _, _ := strings.Cut(job.Each.From, ".")
+func digestOfValues(j *job.Job, resolved job.Values) uint64 {
+	list, _, _ := strings.Cut(j.Each.From, ".")
 	var text []byte
 	for _, v := range resolved {
 		if v.Name != list {

@@ -65,12 +65,12 @@ func valuesWithSource(j *job.Job, x *orrerypb.ExecutionRecord, source *orrerypb.
 // OfRoot returns the values that the children of an execution inherit, or nil if there are none. The root of a chain
 // hands down its given values and the defaults of its other parameters. Any later execution passes on what it has
 // inherited itself.
-func OfRoot(job *job.Job, x *orrerypb.ExecutionRecord) *orrerypb.Values {
-	if x.Inherited != nil || len(x.Parents) > 0 || len(job.Params) == 0 {
+func OfRoot(j *job.Job, x *orrerypb.ExecutionRecord) *orrerypb.Values {
+	if x.Inherited != nil || len(x.Parents) > 0 || len(j.Params) == 0 {
 		return x.Inherited
 	}
 	values := &orrerypb.Values{Plain: map[string]string{}, Sealed: x.Given.GetSealed(), Withheld: x.Given.GetWithheld()}
-	for name, param := range job.Params {
+	for name, param := range j.Params {
 		if param.Default != nil && values.Sealed[name] == nil {
 			values.Plain[name] = *param.Default
 		}

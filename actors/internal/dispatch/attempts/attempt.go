@@ -117,6 +117,6 @@ func limitsOverlap(j job.Job) bool {
 
 // lossStartsNextSlot reports whether losing a slot of a fan-out may start a later slot that the job's key parallel
 // holds back. p is nil for an execution that does not fan out.
-func lossStartsNextSlot(job job.Job, p *orrerypb.Progress, slot int) bool {
-	return p.GetParallel() < p.GetSlots() && slot+1 < int(p.GetSlots()) && job.StopAfter != 1
+func lossStartsNextSlot(j job.Job, p *orrerypb.Progress, slot int) bool {
+	return p.GetParallel() < p.GetSlots() && slot+1 < int(p.GetSlots()) && j.StopAfter != 1
 }

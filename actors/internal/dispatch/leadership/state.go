@@ -95,16 +95,16 @@ func (s *State) LostAfter() time.Duration {
 
 // Placement returns the rules that select the members for a job, under the current settings and scopes. The result
 // says nothing about the resources that the job uses.
-func (s *State) Placement(job *job.Job) placement.Placement {
-	return s.Catalog.Placement(job, s.Config)
+func (s *State) Placement(j *job.Job) placement.Placement {
+	return s.Catalog.Placement(j, s.Config)
 }
 
 // PlacementWithUses is [State.PlacementWithSlots] for a job that uses resources, and [State.Placement] for other jobs.
-func (s *State) PlacementWithUses(job *job.Job) placement.Placement {
-	if len(job.Uses) == 0 {
-		return s.Placement(job)
+func (s *State) PlacementWithUses(j *job.Job) placement.Placement {
+	if len(j.Uses) == 0 {
+		return s.Placement(j)
 	}
-	return s.PlacementWithSlots(job)
+	return s.PlacementWithSlots(j)
 }
 
 // PlacementWithSlots adds to [State.Placement] what one attempt uses of its member: the member's own resources, and

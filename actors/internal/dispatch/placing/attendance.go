@@ -94,9 +94,9 @@ func (t *Attendance) awaitsTags(p placement.Placement) bool {
 
 // listAwayForJob is listAway for a run that gets its members by an Assign. A run that a file has triggered is meant
 // only for the members that have seen the file, so it misses no others.
-func (t *Attendance) listAwayForJob(job *job.Job, home fileHome, reserved []reservation) {
+func (t *Attendance) listAwayForJob(j *job.Job, home fileHome, reserved []reservation) {
 	if len(home.members) == 0 {
-		t.listAway(t.lead.PlacementWithUses(job), reserved)
+		t.listAway(t.lead.PlacementWithUses(j), reserved)
 	}
 }
 

@@ -177,7 +177,7 @@ var checkFields = strings.Fields(`displayname timezone schedule disabled metadat
 	deadline`)
 
 // differences returns a note for each behaviour of the check that the converted job does not have.
-func (c healthcheck) differences(job job.Job) (all []string) {
+func (c healthcheck) differences(j job.Job) (all []string) {
 	note := func(differs bool, format string, args ...any) {
 		if differs {
 			all = append(all, fmt.Sprintf(format, args...))
@@ -193,15 +193,15 @@ func (c healthcheck) differences(job job.Job) (all []string) {
 		"whereas Orrery also counts GET and HEAD as pings: keep its URL away from link previews and mail scanners")
 	note(c.Status == "paused" && !c.ManualResume, "in Healthchecks a ping ends its pause, "+
 		"but in Orrery the job stays disabled: run orrery job enable %s",
-		job.Name)
+		j.Name)
 	note(
 		c.Status == "new",
 		"it was never pinged, so Healthchecks does not alert; Orrery reports the job as missed until its pings begin",
 	)
-	if gap := shortestGap(job); c.Schedule != "" && gap < job.StartDeadline {
+	if gap := shortestGap(j); c.Schedule != "" && gap < j.StartDeadline {
 		note(true, "its grace time is %s, but Orrery counts a ping as missed at the next due time, "+
 			"after as little as %s: if pings can be later than that, give the job a longer @every as its schedule",
-			text.FormatDuration(job.StartDeadline), text.FormatDuration(gap))
+			text.FormatDuration(j.StartDeadline), text.FormatDuration(gap))
 	}
 	return all
 }

@@ -79,8 +79,8 @@ func validateCommand() *cobra.Command {
 // notInherited returns a warning about the environment variables that a job uses but would not inherit from the agent.
 // jobEnv is the agent's job-env, its list of further variables to pass on. Names with lower-case letters are ignored:
 // by convention, a script sets those itself.
-func notInherited(job job.Job, jobEnv []string) []string {
-	names := slices.DeleteFunc(job.OuterVariables(), func(name string) bool {
+func notInherited(j job.Job, jobEnv []string) []string {
+	names := slices.DeleteFunc(j.OuterVariables(), func(name string) bool {
 		return name != strings.ToUpper(name) || task.IsInherited(name, "", jobEnv)
 	})
 	if len(names) == 0 {

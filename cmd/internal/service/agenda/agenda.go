@@ -61,11 +61,11 @@ func (a *Agenda) acquire(c *gateway.Client, k gateway.Catalog) error {
 }
 
 // scheduleOf returns the schedule of a stored job.
-func (a *Agenda) scheduleOf(job job.Job, record *orrerypb.JobRecord) *sharedSchedule {
+func (a *Agenda) scheduleOf(j job.Job, record *orrerypb.JobRecord) *sharedSchedule {
 	if len(a.schedules) == maxCachedSchedules {
 		a.forgetSchedules()
 	}
-	spec, _ := schedule.Shared(job.ScheduleSpec(a.cfg, wire.Time(record.GetCreatedNs())))
+	spec, _ := schedule.Shared(j.ScheduleSpec(a.cfg, wire.Time(record.GetCreatedNs())))
 	key := spec
 	key.Name = ""
 	if spec.Name != "" {

@@ -22,18 +22,18 @@ type Draft struct {
 
 // ParseDraft parses the schedule of a job. Its name may be that of a stored one, or empty. If the schedule is invalid,
 // the error is a [gateway.Refusal] with the position of the mistake.
-func ParseDraft(c *gateway.Client, job job.Job) (d Draft, err error) {
+func ParseDraft(c *gateway.Client, j job.Job) (d Draft, err error) {
 	d.catalog, err = c.Catalog()
 	if err != nil {
 		return d, err
 	}
-	if job.Schedule == "" {
+	if j.Schedule == "" {
 		return d, check.Invalidf(`schedule: missing: expected one such as "0 30 2 * * *", @every 90s or @manually`)
 	}
-	d.job = job
+	d.job = j
 	d.created = time.Now()
-	if job.Name != "" {
-		if view, err := c.PeekJob(job.Name); err == nil {
+	if j.Name != "" {
+		if view, err := c.PeekJob(j.Name); err == nil {
 			d.created = wire.Time(view.GetRecord().GetCreatedNs())
 			d.job.Metadata = view.GetRecord().GetJob().GetMetadata()
 			stored := gateway.DefinitionOf(view)

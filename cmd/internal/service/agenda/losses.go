@@ -19,16 +19,16 @@ const (
 )
 
 // PauseWarnings names each repeating pause that will drop a run of a job as too old.
-func PauseWarnings(k gateway.Catalog, job job.Job) (all []string) {
-	for _, p := range k.Pauses.OfJob(job.Name, job.Scope()) {
+func PauseWarnings(k gateway.Catalog, j job.Job) (all []string) {
+	for _, p := range k.Pauses.OfJob(j.Name, j.Scope()) {
 		if p.Schedule == "" {
 			continue
 		}
-		s, err := schedule.Parse(job.ScheduleSpec(k.Config, time.Now()))
+		s, err := schedule.Parse(j.ScheduleSpec(k.Config, time.Now()))
 		if err != nil {
 			return nil // validation reports it
 		}
-		if due := firstLoss(p, s, job.MisfirePolicy(k.Config)); !due.IsZero() {
+		if due := firstLoss(p, s, j.MisfirePolicy(k.Config)); !due.IsZero() {
 			all = append(all, fmt.Sprintf(
 				"the pause %s will delay the execution due at %s beyond misfire_window, so it will be skipped: "+
 					"raise misfire_window",

@@ -72,8 +72,8 @@ func Occurrences(s *schedule.Schedule, after time.Time, count int) []api.Occurre
 }
 
 // OccurrencesOf is Occurrences with notes about the job's pauses.
-func OccurrencesOf(job job.Job, s *schedule.Schedule, all pause.Pauses, after time.Time, count int) []api.Occurrence {
-	dues, pauses := Occurrences(s, after, count), all.OfJob(job.Name, job.Scope())
+func OccurrencesOf(j job.Job, s *schedule.Schedule, all pause.Pauses, after time.Time, count int) []api.Occurrence {
+	dues, pauses := Occurrences(s, after, count), all.OfJob(j.Name, j.Scope())
 	for i, o := range dues {
 		addNote(&dues[i], pauseNote(pauses, o.Due.In(s.Zone())))
 	}
@@ -135,9 +135,9 @@ func clockTime(t, due time.Time) api.Piece {
 }
 
 // waitNote names the jobs of wait_for that have not yet ended as required on a date.
-func waitNote(job job.Job, awaited []*orrerypb.JobView, date schedule.Date) string {
+func waitNote(j job.Job, awaited []*orrerypb.JobView, date schedule.Date) string {
 	var missing []string
-	for i, need := range job.WaitFor {
+	for i, need := range j.WaitFor {
 		outcome := store.EndOn(awaited[i].GetState().GetEnds(), date)
 		if outcome == execution.OutcomeNone || !need.On.Matches(outcome) {
 			missing = append(missing, need.Job)
@@ -152,16 +152,16 @@ func waitNote(job job.Job, awaited []*orrerypb.JobView, date schedule.Date) stri
 // startNote returns the earliest of a run's latest starts. For the finish_by of another job, only the date of its
 // forecast is known.
 func startNote(
-	job job.Job, cfg job.ClusterConfig, forecasts []*orrerypb.Forecast, due time.Time, date schedule.Date,
+	j job.Job, cfg job.ClusterConfig, forecasts []*orrerypb.Forecast, due time.Time, date schedule.Date,
 ) []api.Piece {
 	var starts []time.Time
 	for _, f := range forecasts {
 		for _, step := range f.GetSteps() {
 			switch {
-			case step.GetJob() != job.Name:
-			case f.GetJob() == job.Name:
+			case step.GetJob() != j.Name:
+			case f.GetJob() == j.Name:
 				starts = append(starts,
-					job.FinishAfter(due, cfg).Add(-time.Duration(f.GetByNs()-step.GetLatestStartNs())))
+					j.FinishAfter(due, cfg).Add(-time.Duration(f.GetByNs()-step.GetLatestStartNs())))
 			case schedule.Date(f.GetDate()) == date && !step.GetDone():
 				starts = append(starts, wire.Time(step.GetLatestStartNs()))
 			}

@@ -33,7 +33,7 @@ func lacksApproval(r *orrerypb.ExecutionRecord) bool {
 }
 
 // whyUnapproved explains an execution that lacks an approval.
-func whyUnapproved(r *orrerypb.ExecutionRecord, job job.Job) (sentence string, decided rule) {
+func whyUnapproved(r *orrerypb.ExecutionRecord, j job.Job) (sentence string, decided rule) {
 	a, askAgain := r.GetApproval(), ""
 	if r.GetRepairedBy() == 0 {
 		askAgain = fmt.Sprintf(" To ask again, run orrery execution retry %d.", r.GetId())
@@ -44,9 +44,9 @@ func whyUnapproved(r *orrerypb.ExecutionRecord, job job.Job) (sentence string, d
 	case gate.Rejected:
 		return describeAnswer(r) + askAgain, rule{}
 	case gate.Expired:
-		decided = ruleOf("approval.within", job.Approval.Limit(), job.Approval.Within == 0)
+		decided = ruleOf("approval.within", j.Approval.Limit(), j.Approval.Within == 0)
 		if a.UntilNs-a.AskedNs < a.Rule.GetWithinNs() {
-			decided = ruleOf("start_deadline", job.StartDeadline, false)
+			decided = ruleOf("start_deadline", j.StartDeadline, false)
 		}
 		return "It was skipped: nobody had approved it by " + formatNanos(a.UntilNs) + "." + askAgain, decided
 	}

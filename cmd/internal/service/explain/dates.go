@@ -25,14 +25,14 @@ func exclusion(s *schedule.Schedule, at time.Time) (schedule.Exclusion, bool) {
 }
 
 // aboutDate returns sentences, with a leading space, on the date of an execution, or "" if that is simply its day.
-func (c Cluster) aboutDate(r *orrerypb.ExecutionRecord, job job.Job, created time.Time) (text string) {
-	if s, err := schedule.Parse(job.ScheduleSpec(c.Config, created)); err == nil && r.GetDueNs() != 0 {
+func (c Cluster) aboutDate(r *orrerypb.ExecutionRecord, j job.Job, created time.Time) (text string) {
+	if s, err := schedule.Parse(j.ScheduleSpec(c.Config, created)); err == nil && r.GetDueNs() != 0 {
 		if moved := s.Moved(wire.Time(r.GetDueNs())); moved != "" {
 			text = " It was due on that day " + moved + "."
 		}
 	}
 	date := schedule.Date(r.GetDate())
-	day := job.DateAt(c.Config, wire.Time(cmp.Or(r.GetDueNs(), r.GetCreatedNs()))) - job.ForDate.Shift()
+	day := j.DateAt(c.Config, wire.Time(cmp.Or(r.GetDueNs(), r.GetCreatedNs()))) - j.ForDate.Shift()
 	switch {
 	case r.GetBackfill() != 0:
 		text += fmt.Sprintf(" It is the run for %s in backfill %d.", date, r.GetBackfill())
@@ -85,10 +85,10 @@ func (c Cluster) describeEnd(job string, date schedule.Date, outcome execution.O
 
 // howToRepeat returns a clause with the command that does a job's work for a date again. A job in the middle of a chain
 // must be retried, because a new execution would get defaults instead of the results of its parents.
-func howToRepeat(job job.Job, date schedule.Date) string {
-	if len(job.Needs) > 0 {
+func howToRepeat(j job.Job, date schedule.Date) string {
+	if len(j.Needs) > 0 {
 		return fmt.Sprintf("to repeat it, find its id with orrery execution list %s --date %s, and pass that to "+
-			"orrery execution retry", job.Name, date)
+			"orrery execution retry", j.Name, date)
 	}
-	return fmt.Sprintf("to repeat it: orrery job run %s --date %s", job.Name, date)
+	return fmt.Sprintf("to repeat it: orrery job run %s --date %s", j.Name, date)
 }

@@ -278,15 +278,15 @@ func (h history) noteIfLast(w api.Why) api.Why {
 }
 
 // expires describes the expiry of a job that has one.
-func (h history) expires(job job.Job) string {
-	if h.Now.Before(job.ExpiresAt) {
-		return "expires at " + formatTime(job.ExpiresAt)
+func (h history) expires(j job.Job) string {
+	if h.Now.Before(j.ExpiresAt) {
+		return "expires at " + formatTime(j.ExpiresAt)
 	}
-	return "expired at " + formatTime(job.ExpiresAt)
+	return "expired at " + formatTime(j.ExpiresAt)
 }
 
-func expiryRule(job job.Job) rule {
-	return ruleOf("expires_at", job.ExpiresAt.Format(time.RFC3339), false)
+func expiryRule(j job.Job) rule {
+	return ruleOf("expires_at", j.ExpiresAt.Format(time.RFC3339), false)
 }
 
 // formatDue formats a due time in UTC and, if it differs, in the job's time zone.

@@ -18,15 +18,15 @@ const maxOutputLines = 15
 // LastLines returns the excerpt that explains a failed or lost execution: up to 15 lines of plain text, of which the
 // last is the most telling. It is the [api.Excerpt] of the first unsuccessful slot with output, or else the end of that
 // output. It returns "" if there is none. It uses what the state keeps, which any caller with the role read may see.
-// x may be nil, and job is zero if it is unknown.
-func LastLines(x *orrerypb.ExecutionRecord, job job.Job) string {
-	return SlotLines(explainedSlot(x, job), job)
+// x may be nil, and j is zero if it is unknown.
+func LastLines(x *orrerypb.ExecutionRecord, j job.Job) string {
+	return SlotLines(explainedSlot(x, j), j)
 }
 
 // explainedSlot returns the first slot that has an excerpt, or nil.
-func explainedSlot(x *orrerypb.ExecutionRecord, job job.Job) *orrerypb.SlotRecord {
+func explainedSlot(x *orrerypb.ExecutionRecord, j job.Job) *orrerypb.SlotRecord {
 	for _, part := range x.GetSlots() {
-		if SlotLines(part, job) != "" {
+		if SlotLines(part, j) != "" {
 			return part
 		}
 	}
@@ -34,7 +34,7 @@ func explainedSlot(x *orrerypb.ExecutionRecord, job job.Job) *orrerypb.SlotRecor
 }
 
 // SlotLines is [LastLines] for one member or item. part may be nil.
-func SlotLines(part *orrerypb.SlotRecord, job job.Job) string {
+func SlotLines(part *orrerypb.SlotRecord, j job.Job) string {
 	if len(part.GetAttempts()) == 0 {
 		return "" // it never started
 	}
@@ -44,7 +44,7 @@ func SlotLines(part *orrerypb.SlotRecord, job job.Job) string {
 	) {
 		return ""
 	}
-	if isAllSaid(last, job) {
+	if isAllSaid(last, j) {
 		return ""
 	}
 	text := api.Excerpt(last)
@@ -60,8 +60,8 @@ func SlotLines(part *orrerypb.SlotRecord, job job.Job) string {
 }
 
 // setOutput adds the excerpt of a slot, which may be nil, to an explanation.
-func setOutput(w *api.Why, part *orrerypb.SlotRecord, job job.Job) {
-	w.Output = SlotLines(part, job)
+func setOutput(w *api.Why, part *orrerypb.SlotRecord, j job.Job) {
+	w.Output = SlotLines(part, j)
 	if w.Output != "" {
 		w.IsResponse = api.WrongResponse(part.GetAttempts()[len(part.GetAttempts())-1]) != ""
 	}

@@ -67,49 +67,49 @@ func ruleOf(field string, value any, isDefault bool) rule {
 	return rule{fmt.Sprintf("%s: %v", field, value), isDefault}
 }
 
-// FromRecord explains an execution from its record alone, without current members or the audit log. job is the
+// FromRecord explains an execution from its record alone, without current members or the audit log. j is the
 // version that the execution was created from.
-func FromRecord(r *orrerypb.ExecutionRecord, job job.Job) api.Why {
-	return finish(Cluster{}.describe(r, job))
+func FromRecord(r *orrerypb.ExecutionRecord, j job.Job) api.Why {
+	return finish(Cluster{}.describe(r, j))
 }
 
 // describe explains an execution from its record, its version of the job and the current members. Its text has marks.
-func (c Cluster) describe(r *orrerypb.ExecutionRecord, job job.Job) api.Why {
+func (c Cluster) describe(r *orrerypb.ExecutionRecord, j job.Job) api.Why {
 	w := api.Why{Execution: api.FormatID(r.GetId()), JobName: r.GetJobName(), State: api.StateOf(r)}
 	c = c.about(r)
-	where, paused := c.placement(job), c.drainPaused()
+	where, paused := c.placement(j), c.drainPaused()
 	var decided rule
-	wait, lacking := gate.WaitOf(r), c.aboutResources(r, job)
+	wait, lacking := gate.WaitOf(r), c.aboutResources(r, j)
 	w.Wait = string(wait)
 	if WaitsForMember(r) && len(c.Members) > 0 {
-		w.Wait = string(c.WaitOf(job).Kind)
+		w.Wait = string(c.WaitOf(j).Kind)
 	}
 	switch {
 	case r.GetMarked():
 		w.Text = "It was marked as done, and did not run."
 	case lacksApproval(r):
-		w.Text, decided = whyUnapproved(r, job)
+		w.Text, decided = whyUnapproved(r, j)
 	case api.HasItems(r):
-		w.Text, decided = c.whyItems(r, job)
+		w.Text, decided = c.whyItems(r, j)
 		w.Wait = r.GetProgress().GetHeld()
 	case r.GetProblem() != "":
 		w.Text = "Nothing was started: " + r.GetProblem() + "."
 	case lacking != "":
 		w.Text = lacking
 	case execution.Outcome(r.GetOutcome()) == execution.OutcomeSkipped:
-		w.Text, decided = whySkipped(r, job)
+		w.Text, decided = whySkipped(r, j)
 	case r.GetElsewhere() && (r.GetReady() || len(r.GetSlots()) > 0):
-		w.Text, decided = whyElsewhere(r, job)
+		w.Text, decided = whyElsewhere(r, j)
 	case wait.Held():
-		w.Text, decided = c.whyHeld(r, job)
-	case WaitsForMember(r) && c.lacksFile(r, job) != "":
-		w.Text = "It is waiting for a member: " + c.lacksFile(r, job) + "."
+		w.Text, decided = c.whyHeld(r, j)
+	case WaitsForMember(r) && c.lacksFile(r, j) != "":
+		w.Text = "It is waiting for a member: " + c.lacksFile(r, j) + "."
 	case WaitsForMember(r):
 		w.Text, w.Members = c.whyUnplaced(where, paused)
 	case wait == gate.ForJobs:
 		w.Text = "It is waiting for " + awaited(r) + "."
 	case wait == gate.ForOverlap, wait == gate.ForBackfill:
-		w.Text, decided = whyQueued(r, job)
+		w.Text, decided = whyQueued(r, j)
 	case r.GetBlocker() != 0 && execution.Reason(r.GetReason()) == execution.ReasonUser:
 		w.Text = "It never started: its backfill stopped at the failure of " + formatExecution(r.GetBlocker()) + "."
 	case work.CancelledParent(r) != nil:
@@ -120,18 +120,18 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job job.Job) api.Why {
 		w.Text = "It is not known whether it started," + because(r.GetReason(), "") + "."
 	case len(r.GetSlots()) == 0:
 		w.Text = "It never started" + because(r.GetReason(), "") + "."
-		decided = ruleForReason(execution.Reason(r.GetReason()), job)
+		decided = ruleForReason(execution.Reason(r.GetReason()), j)
 	default:
-		w.Text, decided = c.whySlots(r, job)
+		w.Text, decided = c.whySlots(r, j)
 		if c.hasNoAlternative(r, where) {
 			w.Place = "No other member matches the job."
 		}
-		lacks := c.lacksFile(r, job)
+		lacks := c.lacksFile(r, j)
 		if lacks != "" && execution.State(r.GetSlots()[0].GetState()) == execution.StateBackoff {
 			w.Text += " Its next attempt has to wait: " + lacks + "."
 		}
 	}
-	w.Text += c.pods.describe(r) + c.aboutOnlyPod(r, job) + c.aboutUnattended(job, r.GetSlots()...) + aboutLeftOut(r)
+	w.Text += c.pods.describe(r) + c.aboutOnlyPod(r, j) + c.aboutUnattended(j, r.GetSlots()...) + aboutLeftOut(r)
 	w.Rule = decided.text
 	w.RuleIsDefault = decided.isDefault
 	if r.GetPause() != "" && execution.Outcome(r.GetOutcome()) != execution.OutcomeSkipped {
@@ -149,7 +149,7 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job job.Job) api.Why {
 	for _, sentence := range c.aboutLosses(r) {
 		w.Text += " " + sentence
 	}
-	if late := c.whyLate(r, job); late != "" {
+	if late := c.whyLate(r, j); late != "" {
 		w.Text += " " + late
 	}
 	short := cmp.Or(c.lacksWorker(where), where.Shortfall(c.Members))
@@ -262,7 +262,7 @@ func isOwedInChain(r *orrerypb.ExecutionRecord) bool {
 const minDelay = time.Second
 
 // whyLate explains the delay between the due time and the first start, or returns "" if it is negligible.
-func (c Cluster) whyLate(r *orrerypb.ExecutionRecord, job job.Job) string {
+func (c Cluster) whyLate(r *orrerypb.ExecutionRecord, j job.Job) string {
 	due, created := wire.Time(r.GetDueNs()), wire.Time(r.GetCreatedNs())
 	started := wire.Time(r.GetStartedNs())
 	switch early := due.Sub(started); {
@@ -282,13 +282,13 @@ func (c Cluster) whyLate(r *orrerypb.ExecutionRecord, job job.Job) string {
 	first, released := "for a leader", wire.Time(max(r.GetReleasedNs(), r.GetCreatedNs()))
 	if r.GetBooking() != "" {
 		first = "as a booking"
-	} else if _, paused := c.Pauses.OfJob(job.Name, job.Scope()).At(due); paused {
+	} else if _, paused := c.Pauses.OfJob(j.Name, j.Scope()).At(due); paused {
 		first = "for the end of a pause"
 	}
 	second := "for the jobs in wait_for"
 	if r.GetApproval() != nil {
 		second = "until it was approved and free to start"
-	} else if r.GetWasHeld() && len(job.WaitFor) > 0 {
+	} else if r.GetWasHeld() && len(j.WaitFor) > 0 {
 		second += " or the end of a pause"
 	} else if r.GetWasHeld() {
 		second = "while its job was paused or disabled"
@@ -325,15 +325,15 @@ func overlapRule(j job.Job) rule {
 	return ruleOf("overlap", j.Overlap, j.Overlap == job.OverlapAllow)
 }
 
-func misfireRule(job job.Job) rule {
-	return ruleOf("misfire", job.Misfire, job.Misfire == schedule.MisfireOnce)
+func misfireRule(j job.Job) rule {
+	return ruleOf("misfire", j.Misfire, j.Misfire == schedule.MisfireOnce)
 }
 
 func onLostRule(j job.Job) rule {
 	return ruleOf("on_lost", j.OnLost, j.OnLost == job.DefaultOnLost(&j))
 }
 
-func retriesRule(job job.Job) rule { return ruleOf("retries", job.Retry.Max, job.Retry.Max == 0) }
+func retriesRule(j job.Job) rule { return ruleOf("retries", j.Retry.Max, j.Retry.Max == 0) }
 
 // concurrencyRule returns the field that limits concurrent executions of a job.
 func concurrencyRule(j job.Job) rule {
@@ -390,23 +390,23 @@ func ruleForReason(reason execution.Reason, j job.Job) rule {
 }
 
 // timeoutRule returns the shorter of the job's timeout and its executor's.
-func timeoutRule(job job.Job) rule {
+func timeoutRule(j job.Job) rule {
 	const name = "timeout"
-	set, known := option.OfExecutor(job.Executor)
+	set, known := option.OfExecutor(j.Executor)
 	if known && slices.ContainsFunc(set.Options, func(o option.Option) bool { return o.Name == name }) {
-		o := set.Read(job.ExecutorConfig)
+		o := set.Read(j.ExecutorConfig)
 		limit := o.Duration(name)
-		if job.Timeout == 0 || (o.Has(name) && limit > 0 && limit < job.Timeout) {
+		if j.Timeout == 0 || (o.Has(name) && limit > 0 && limit < j.Timeout) {
 			return ruleOf("executor_config."+name, limit, !o.Has(name))
 		}
 	}
-	return ruleOf(name, job.Timeout, false)
+	return ruleOf(name, j.Timeout, false)
 }
 
 // whySkipped explains why a due time or a request did not run.
-func whySkipped(r *orrerypb.ExecutionRecord, job job.Job) (sentence string, decided rule) {
+func whySkipped(r *orrerypb.ExecutionRecord, j job.Job) (sentence string, decided rule) {
 	reason := execution.Reason(r.GetReason())
-	decided = ruleForReason(reason, job)
+	decided = ruleForReason(reason, j)
 	sentence = "It was skipped because "
 	if r.GetElsewhere() && (reason == execution.ReasonMisfire || reason == execution.ReasonStartDeadline) {
 		return sentence + "the cluster could not take pings at that time. Whether it ran is unknown.", rule{}
@@ -420,7 +420,7 @@ func whySkipped(r *orrerypb.ExecutionRecord, job job.Job) (sentence string, deci
 		return sentence + "the job's queue was full.", decided
 	case execution.ReasonUnmet:
 		if r.GetBackfill() == 0 {
-			decided = ruleOf("start_deadline", job.WaitLimit(), job.StartDeadline == 0)
+			decided = ruleOf("start_deadline", j.WaitLimit(), j.StartDeadline == 0)
 		}
 		return sentence + "it gave up waiting for " + awaited(r) + ".", decided
 	case execution.ReasonReplaced:
@@ -433,14 +433,14 @@ func whySkipped(r *orrerypb.ExecutionRecord, job job.Job) (sentence string, deci
 		return sentence + "a newer execution replaced it.", decided
 	case execution.ReasonMisfire:
 		last := wire.Time(max(r.GetDueNs(), r.GetSkippedToNs()))
-		if job.Misfire != schedule.MisfireSkip && job.MisfireWindow > 0 &&
-			wire.Time(r.GetCreatedNs()).Sub(last) > job.MisfireWindow {
+		if j.Misfire != schedule.MisfireSkip && j.MisfireWindow > 0 &&
+			wire.Time(r.GetCreatedNs()).Sub(last) > j.MisfireWindow {
 			return sentence +
 					"its due time was missed, and was too old to catch up on.", ruleOf(
-					"misfire_window", job.MisfireWindow, false,
+					"misfire_window", j.MisfireWindow, false,
 				)
 		}
-		return sentence + "its due time was missed. " + describeCatchUp(job), decided
+		return sentence + "its due time was missed. " + describeCatchUp(j), decided
 	case execution.ReasonPaused:
 		if r.GetPause() != "" {
 			return sentence + "it was due in the pause " + r.GetPause() + ".", decided
@@ -456,7 +456,7 @@ func whySkipped(r *orrerypb.ExecutionRecord, job job.Job) (sentence string, deci
 		if isOwedInChain(r) {
 			return sentence + fmt.Sprintf("%d executions of the job with their own date or values were "+
 				"already waiting.",
-				max(gate.MaxOwed, job.QueueLimit)), rule{}
+				max(gate.MaxOwed, j.QueueLimit)), rule{}
 		}
 		return sentence + fmt.Sprintf(
 			"%d due times of the job were already waiting for resources. To let more wait, set start_deadline.",
@@ -487,7 +487,7 @@ func describeCatchUp(j job.Job) string {
 const maxSlotsExplained = 4
 
 // whySlots explains an execution that has been assigned to members.
-func (c Cluster) whySlots(r *orrerypb.ExecutionRecord, job job.Job) (sentence string, decided rule) {
+func (c Cluster) whySlots(r *orrerypb.ExecutionRecord, j job.Job) (sentence string, decided rule) {
 	slots := r.GetSlots()
 	var parts []string
 	if len(slots) > maxSlotsExplained {
@@ -498,14 +498,14 @@ func (c Cluster) whySlots(r *orrerypb.ExecutionRecord, job job.Job) (sentence st
 		slots = bad[:min(len(bad), maxSlotsExplained)]
 	}
 	for _, s := range slots {
-		sentence, of := c.whySlot(r, s, job)
+		sentence, of := c.whySlot(r, s, j)
 		parts = append(parts, sentence)
 		if decided.text == "" {
 			decided = of
 		}
 	}
 	if len(r.GetSlots()) == 1 {
-		parts = append(parts, whyRetried(slots[0], job)...)
+		parts = append(parts, whyRetried(slots[0], j)...)
 	}
 	return strings.Join(parts, " "), decided
 }
@@ -589,7 +589,7 @@ func (c Cluster) whySlot(
 }
 
 // whyUnstarted explains a slot that was assigned to a member but never started.
-func whyUnstarted(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, job job.Job) (sentence string, decided rule) {
+func whyUnstarted(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, j job.Job) (sentence string, decided rule) {
 	if execution.State(s.GetState()) != execution.StateClosed && len(r.GetMembers()) > 0 {
 		return "It is waiting for " + s.GetMember() + ", where it has to run.", rule{}
 	}
@@ -597,7 +597,7 @@ func whyUnstarted(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, job job.J
 		return "It is waiting for a member: " + s.GetMember() + " did not start it.", rule{}
 	}
 	reason := cmp.Or(r.GetCancelling(), r.GetReason())
-	return "It never started" + because(reason, s.GetMember()) + ".", ruleForReason(execution.Reason(reason), job)
+	return "It never started" + because(reason, s.GetMember()) + ".", ruleForReason(execution.Reason(reason), j)
 }
 
 // silent reports whether an attempt runs on a member that is not alive.
@@ -662,7 +662,7 @@ func describeOrphan(r *orrerypb.ExecutionRecord, member string, j job.Job) strin
 }
 
 // whyRetried explains why a running or successful attempt is a retry.
-func whyRetried(s *orrerypb.SlotRecord, job job.Job) []string {
+func whyRetried(s *orrerypb.SlotRecord, j job.Job) []string {
 	all := s.GetAttempts()
 	if len(all) < 2 ||
 		(execution.State(s.GetState()) != execution.StateRunning &&
@@ -674,19 +674,19 @@ func whyRetried(s *orrerypb.SlotRecord, job job.Job) []string {
 	if waited := wire.Time(last.GetAssignedNs()).Sub(wire.Time(before.GetEndedNs())); waited >= minDelay {
 		because = waited.Round(time.Second/10).String() + " after"
 	}
-	return []string{fmt.Sprintf("It was retried %s attempt %d %s.", because, before.GetN(), describeFailure(before, job))}
+	return []string{fmt.Sprintf("It was retried %s attempt %d %s.", because, before.GetN(), describeFailure(before, j))}
 }
 
 func capitalize(sentence string) string { return strings.ToUpper(sentence[:1]) + sentence[1:] }
 
 // describeFailure describes how and where an unsuccessful attempt ended.
-func describeFailure(a *orrerypb.AttemptRecord, job job.Job) string {
-	if text := describePodFailure(a, job); text != "" {
+func describeFailure(a *orrerypb.AttemptRecord, j job.Job) string {
+	if text := describePodFailure(a, j); text != "" {
 		return text
 	}
 	switch {
 	case execution.Outcome(a.GetOutcome()) == execution.OutcomeLost:
-		return "was lost" + because(a.GetReason(), a.GetMember()) + aboutUnseenEnd(a, job)
+		return "was lost" + because(a.GetReason(), a.GetMember()) + aboutUnseenEnd(a, j)
 	case work.CallNotSent(a):
 		return "failed on " + a.GetMember() + " before its call was sent"
 	case work.CallUnanswered(a):

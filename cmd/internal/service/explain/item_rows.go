@@ -15,7 +15,7 @@ import (
 // This file is about the items of a run that an execution has no slot for, and about what to do next.
 
 // aboutOthers names the items of a run that were marked, and those that an execution leaves undone, in a sentence each.
-func (c Cluster) aboutOthers(r *orrerypb.ExecutionRecord, job job.Job) (sentences []string) {
+func (c Cluster) aboutOthers(r *orrerypb.ExecutionRecord, j job.Job) (sentences []string) {
 	add := func(heading string, rows []*orrerypb.ItemRow, advice string) {
 		if len(rows) > 0 {
 			sentences = append(sentences, heading+": "+api.ListItems(rows)+"."+advice)
@@ -28,7 +28,7 @@ func (c Cluster) aboutOthers(r *orrerypb.ExecutionRecord, job job.Job) (sentence
 	add("Did not succeed earlier", items.Filter(others, hasRun), "")
 	add("Never started", items.Filter(others, items.NotStarted.Is), "")
 	if awaited := items.Filter(others, items.Awaited.Is); len(awaited) > 0 {
-		add("Awaited from "+followedName(job), awaited, c.toGetAwaited(r, job))
+		add("Awaited from "+followedName(j), awaited, c.toGetAwaited(r, j))
 	}
 	if away := items.Filter(others, items.Away.Is); len(away) > 0 {
 		add("Away when the roll started", away, toRetryItem(r, away[0], "To run one that is back"))
@@ -55,11 +55,11 @@ func toRetryItem(r *orrerypb.ExecutionRecord, row *orrerypb.ItemRow, purpose str
 
 // toGetAwaited returns a sentence, with a leading space, on the execution that has to succeed for the awaited items of
 // another, or "" if that is unknown.
-func (c Cluster) toGetAwaited(r *orrerypb.ExecutionRecord, job job.Job) string {
+func (c Cluster) toGetAwaited(r *orrerypb.ExecutionRecord, j job.Job) string {
 	if r.GetRepairedBy() != 0 {
 		return ""
 	}
-	source := c.followedRun(r, job)
+	source := c.followedRun(r, j)
 	for left := maxRepairs; left > 0 && canRetry(source) && items.OnlyAwaits(source.Progress); left-- {
 		view, _ := c.State.Job(source.JobName) // without it, the source is unknown
 		source = c.followedRun(source, JobThen(view, source))
@@ -107,10 +107,10 @@ func (c Cluster) toRepairItems(r *orrerypb.ExecutionRecord, p *api.Progress) (se
 }
 
 // whyRow explains an item without a slot. x is its element.
-func (c Cluster) whyRow(r *orrerypb.ExecutionRecord, row *orrerypb.ItemRow, x api.Execution, job job.Job) string {
+func (c Cluster) whyRow(r *orrerypb.ExecutionRecord, row *orrerypb.ItemRow, x api.Execution, j job.Job) string {
 	switch state := items.StateOf(row); {
 	case state == items.Awaited:
-		return "It had not succeeded in " + followedName(job) + ", so it did not start." + c.toGetAwaited(r, job)
+		return "It had not succeeded in " + followedName(j) + ", so it did not start." + c.toGetAwaited(r, j)
 	case state == items.Away:
 		return "It never started" + because(x.Reason, "") + "." + toRetryItem(r, row, "To run it once it is back")
 	case state == items.Skipped:

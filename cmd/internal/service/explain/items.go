@@ -75,11 +75,11 @@ func parallelRule(j job.Job) rule {
 	return ruleOf("parallel", "["+steps+j.Parallel.String()+"]", false)
 }
 
-func stopAfterRule(job job.Job) rule {
-	if job.StopAfterPercent != 0 {
-		return ruleOf("stop_after", fmt.Sprint(job.StopAfterPercent, "%"), false)
+func stopAfterRule(j job.Job) rule {
+	if j.StopAfterPercent != 0 {
+		return ruleOf("stop_after", fmt.Sprint(j.StopAfterPercent, "%"), false)
 	}
-	return ruleOf("stop_after", job.StopAfter, false)
+	return ruleOf("stop_after", j.StopAfter, false)
 }
 
 func whyItemsHeld(r *orrerypb.ExecutionRecord) string {
@@ -91,18 +91,18 @@ func whyItemsHeld(r *orrerypb.ExecutionRecord) string {
 }
 
 // lackOfItems returns what the slots lack that are due, as a noun phrase.
-func (c Cluster) lackOfItems(r *orrerypb.ExecutionRecord, job job.Job) string {
+func (c Cluster) lackOfItems(r *orrerypb.ExecutionRecord, j job.Job) string {
 	if !r.GetProgress().GetItems() {
 		return "its turn on a member that is full, paused or absent"
 	}
 	if homes := dueHomes(r); len(homes) > 0 {
 		return api.ListNames(homes) + ", where it has to run (member_of)"
 	}
-	short := cmp.Or(c.lacksFile(r, job), c.lacksWorker(c.placement(job)), c.placement(job).Shortfall(c.Members))
+	short := cmp.Or(c.lacksFile(r, j), c.lacksWorker(c.placement(j)), c.placement(j).Shortfall(c.Members))
 	if short != "" && len(c.Members) > 0 {
 		return "a member: " + short
 	}
-	if len(job.Uses) > 0 || r.GetUnderQuota() {
+	if len(j.Uses) > 0 || r.GetUnderQuota() {
 		return "a free member, or for its resources"
 	}
 	return "a free member"

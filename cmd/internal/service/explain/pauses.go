@@ -12,8 +12,8 @@ import (
 )
 
 // aboutPause returns a sentence, with a leading space, on the pause that covers a job at a time, or "".
-func aboutPause(all pause.Pauses, job job.Job, at time.Time) string {
-	w, paused := all.OfJob(job.Name, job.Scope()).At(at)
+func aboutPause(all pause.Pauses, j job.Job, at time.Time) string {
+	w, paused := all.OfJob(j.Name, j.Scope()).At(at)
 	if !paused {
 		return ""
 	}
@@ -21,8 +21,8 @@ func aboutPause(all pause.Pauses, job job.Job, at time.Time) string {
 }
 
 // whyHeld explains an execution that a pause holds, or whose job is disabled.
-func (c Cluster) whyHeld(r *orrerypb.ExecutionRecord, job job.Job) (sentence string, decided rule) {
-	switch w, paused := c.Pauses.OfJob(job.Name, job.Scope()).At(c.Now); {
+func (c Cluster) whyHeld(r *orrerypb.ExecutionRecord, j job.Job) (sentence string, decided rule) {
+	switch w, paused := c.Pauses.OfJob(j.Name, j.Scope()).At(c.Now); {
 	case gate.WaitOf(r) == gate.ForEnabling:
 		sentence, decided = "It is held until its job is enabled.", ruleOf("disabled", true, false)
 	case gate.WaitOf(r) == gate.ForSchedule:

@@ -103,11 +103,11 @@ func aboutUnseenEnd(a *orrerypb.AttemptRecord, j job.Job) string {
 }
 
 // aboutOnlyPod is [Cluster.aboutPod] for an execution with one slot, and "" for any other.
-func (c Cluster) aboutOnlyPod(r *orrerypb.ExecutionRecord, job job.Job) string {
+func (c Cluster) aboutOnlyPod(r *orrerypb.ExecutionRecord, j job.Job) string {
 	if len(r.GetSlots()) != 1 || api.HasItems(r) {
 		return ""
 	}
-	return c.aboutPod(r, job, 0)
+	return c.aboutPod(r, j, 0)
 }
 
 // aboutPod returns a sentence, with a leading space, that names the pod of a slot's latest attempt. It is "" if there may be none,
@@ -175,21 +175,21 @@ func describePodFailure(a *orrerypb.AttemptRecord, j job.Job) string {
 
 // isAllSaid reports whether the output of an attempt adds nothing to [describePodFailure]. That of a pod that has not
 // started is a list of its waits.
-func isAllSaid(a *orrerypb.AttemptRecord, job job.Job) bool {
+func isAllSaid(a *orrerypb.AttemptRecord, j job.Job) bool {
 	output := a.GetResult().GetOutput()
 	hasOwn := len(spool.Written(output)) < len(output) && execution.Reason(a.GetReason()) != execution.ReasonStartFailed
-	return describePodFailure(a, job) != "" && !hasOwn
+	return describePodFailure(a, j) != "" && !hasOwn
 }
 
 // FirstPodFailure returns the member's words on the first failed pod of an execution, if [api.Execution.Ending] lacks
 // them: that exit code 137 was for lack of memory, say. Otherwise it returns "". r may be nil.
-func FirstPodFailure(r *orrerypb.ExecutionRecord, job job.Job) string {
+func FirstPodFailure(r *orrerypb.ExecutionRecord, j job.Job) string {
 	for _, s := range r.GetSlots() {
 		if execution.Outcome(s.GetOutcome()) != execution.OutcomeFailed || len(s.GetAttempts()) == 0 {
 			continue
 		}
 		last := s.GetAttempts()[len(s.GetAttempts())-1]
-		if api.IsVague(execution.Reason(last.GetReason())) || describePodFailure(last, job) == "" {
+		if api.IsVague(execution.Reason(last.GetReason())) || describePodFailure(last, j) == "" {
 			return ""
 		}
 		return api.FailureLine(last)

@@ -137,8 +137,8 @@ func TestOnlyAPodWhoseEndIsUnknownMayHaveDoneTheWork(t *testing.T) {
 	r := endedPods(1, execution.ReasonRestarted, "")
 	a := r.Slots[0].Attempts[0]
 	a.Reason = string(execution.ReasonShutdown)
-	warns := func(job job.Job) bool {
-		return strings.Contains(FromRecord(r, job).Text, "pod may have done the work")
+	warns := func(j job.Job) bool {
+		return strings.Contains(FromRecord(r, j).Text, "pod may have done the work")
 	}
 	if warns(podJob) {
 		t.Error("a warning although the member has reported the end")

@@ -12,9 +12,9 @@ import (
 )
 
 // aboutResources says which resources of the cluster a waiting execution lacks, or is in line for, or returns "".
-func (c Cluster) aboutResources(r *orrerypb.ExecutionRecord, job job.Job) string {
+func (c Cluster) aboutResources(r *orrerypb.ExecutionRecord, j job.Job) string {
 	needs := map[string]int64{}
-	maps.Copy(needs, job.Uses)
+	maps.Copy(needs, j.Uses)
 	if r.GetUnderQuota() {
 		needs[access.RunsResource(r.GetScope())] = 1
 	}
@@ -56,9 +56,9 @@ func (c Cluster) aboutResources(r *orrerypb.ExecutionRecord, job job.Job) string
 }
 
 // limitsRuns reports whether the scope of a job has a quota of runs.
-func (c Cluster) limitsRuns(job job.Job) (ok bool) {
+func (c Cluster) limitsRuns(j job.Job) (ok bool) {
 	if c.Scope != nil {
-		_, ok = c.Scope(job.Scope()).Quota(access.QuotaRuns)
+		_, ok = c.Scope(j.Scope()).Quota(access.QuotaRuns)
 	}
 	return ok
 }

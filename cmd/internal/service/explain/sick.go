@@ -31,8 +31,8 @@ func (c Cluster) sickMembers(p placement.Placement) (names []string) {
 }
 
 // OnlySick returns a clause if some members could run a job, and all of them are sick. Otherwise it returns "".
-func (c Cluster) OnlySick(job job.Job) string {
-	p := c.placement(job)
+func (c Cluster) OnlySick(j job.Job) string {
+	p := c.placement(j)
 	sick := c.sickMembers(p)
 	if len(sick) == 0 || slices.ContainsFunc(c.Members, func(m placement.Candidate) bool { return !m.Sick && p.Suits(m) }) {
 		return ""

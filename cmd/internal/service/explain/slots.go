@@ -26,16 +26,16 @@ type room struct {
 
 // aboutRoom says what fills the slots and the quota that an execution waits for, and what its own items leave of them.
 // Each sentence begins with a space.
-func (c Cluster) aboutRoom(r *orrerypb.ExecutionRecord, job job.Job) (text string) {
+func (c Cluster) aboutRoom(r *orrerypb.ExecutionRecord, j job.Job) (text string) {
 	waits := c.waitsForRoom(r)
 	list := queue.NoList
 	if r.GetProgress().GetRunning()+r.GetProgress().GetDue() > 0 {
-		list = queue.ListOf(&job)
+		list = queue.ListOf(&j)
 	}
 	if c.State == nil || (!waits && list != queue.Bounded) {
 		return ""
 	}
-	for _, room := range c.about(r).roomsOf(r, job) {
+	for _, room := range c.about(r).roomsOf(r, j) {
 		free := room.size - room.use.GetUsed()
 		tight := waits && room.use.GetUsed() > 0 && free < room.headroom+max(room.perItem, 1)
 		saidBefore := room.use.GetCluster() && WaitsForMember(r) && free <= 0 // by aboutResources
@@ -49,7 +49,7 @@ func (c Cluster) aboutRoom(r *orrerypb.ExecutionRecord, job job.Job) (text strin
 		switch {
 		case list == queue.Bounded && int64(r.GetProgress().GetParallel())*room.perItem >= room.size:
 			text += fmt.Sprintf(" With %s, its items can take all of %s, and other executions then wait.",
-				boundOfList(job), room.name)
+				boundOfList(j), room.name)
 		case list == queue.Unbounded && tight && room.headroom > 0:
 			text += fmt.Sprintf(" Its items leave %d free for other executions; set parallel to use more.",
 				room.headroom)
@@ -62,11 +62,11 @@ func (c Cluster) aboutRoom(r *orrerypb.ExecutionRecord, job job.Job) (text strin
 
 // boundOfList returns the setting, such as "parallel: 8" or "rules: 7", that exempts a job's items from leaving a
 // quarter of the slots free for other work.
-func boundOfList(job job.Job) string {
-	if job.Parallel.N == 0 {
-		return fmt.Sprintf("rules: %d", job.Rules)
+func boundOfList(j job.Job) string {
+	if j.Parallel.N == 0 {
+		return fmt.Sprintf("rules: %d", j.Rules)
 	}
-	return fmt.Sprintf("parallel: %v", job.Parallel)
+	return fmt.Sprintf("parallel: %v", j.Parallel)
 }
 
 // waitsForRoom reports whether an execution could start an attempt now, if it had a member and its resources.
@@ -110,8 +110,8 @@ func (c Cluster) roomsOf(r *orrerypb.ExecutionRecord, j job.Job) (all []room) {
 }
 
 // membersFor returns the members with a limited number of slots that could run an execution now. r may be nil.
-func (c Cluster) membersFor(r *orrerypb.ExecutionRecord, job job.Job) (all []placement.Candidate) {
-	where := c.placement(job)
+func (c Cluster) membersFor(r *orrerypb.ExecutionRecord, j job.Job) (all []placement.Candidate) {
+	where := c.placement(j)
 	for _, m := range c.Members {
 		_, paused := c.Pauses.OfMember(m.Tags).At(c.Now)
 		atHome := len(r.GetSeenBy()) == 0 || slices.Contains(r.GetSeenBy(), m.Member)
@@ -130,10 +130,10 @@ type Fillers struct {
 
 // Of returns a clause such as "sync holds 7 of the 8 slots of db1" if the members that could run a job are full, and one job
 // or the calls to one host hold more than half of their slots. Otherwise it returns "".
-func (f *Fillers) Of(c Cluster, job job.Job) string {
+func (f *Fillers) Of(c Cluster, j job.Job) string {
 	var names []string
 	var size int64
-	for _, m := range c.membersFor(nil, job) {
+	for _, m := range c.membersFor(nil, j) {
 		names = append(names, m.Member)
 		size += int64(m.Slots)
 	}

@@ -40,52 +40,52 @@ func (w Wait) String() string {
 }
 
 // WaitOf returns why an execution of a job would wait now.
-func (c Cluster) WaitOf(job job.Job) Wait {
+func (c Cluster) WaitOf(j job.Job) Wait {
 	w := Wait{
 		Kind:      gate.ForMember,
-		Shortfall: c.shortfall(job),
-		sick:      c.sickMembers(c.placement(job)),
-		Resources: slices.DeleteFunc(slices.Sorted(maps.Keys(job.Uses)), func(name string) bool {
+		Shortfall: c.shortfall(j),
+		sick:      c.sickMembers(c.placement(j)),
+		Resources: slices.DeleteFunc(slices.Sorted(maps.Keys(j.Uses)), func(name string) bool {
 			_, shared := c.Capacities[name]
 			return !shared
 		}),
 	}
-	if c.limitsRuns(job) {
-		w.Resources = append(w.Resources, "the quota of scope "+job.Scope())
+	if c.limitsRuns(j) {
+		w.Resources = append(w.Resources, "the quota of scope "+j.Scope())
 	}
 	unconfined := c
 	unconfined.Confine = nil
 	switch {
 	case w.InLine():
 		w.Kind = gate.ForResources
-	case w.Shortfall != "" && unconfined.shortfall(job) == "":
+	case w.Shortfall != "" && unconfined.shortfall(j) == "":
 		w.Kind = gate.ForScope
 	}
 	return w
 }
 
 // WaitOfExecution is WaitOf for one of the job's executions, which may depend on where its file is.
-func (c Cluster) WaitOfExecution(r *orrerypb.ExecutionRecord, job job.Job) Wait {
-	w := c.WaitOf(job)
+func (c Cluster) WaitOfExecution(r *orrerypb.ExecutionRecord, j job.Job) Wait {
+	w := c.WaitOf(j)
 	w.cluster = &c
-	w.job = &job
+	w.job = &j
 	return w.Of(r)
 }
 
 // lacksFile returns a clause if an execution is for a file or has member_of, and none of the members that this
 // leaves can run the job now.
-func (c Cluster) lacksFile(r *orrerypb.ExecutionRecord, job job.Job) string {
+func (c Cluster) lacksFile(r *orrerypb.ExecutionRecord, j job.Job) string {
 	if len(r.GetSeenBy()) == 0 || len(c.Members) == 0 {
 		return ""
 	}
 	c.Members = slices.DeleteFunc(slices.Clone(c.Members), func(m placement.Candidate) bool {
 		return !slices.Contains(r.GetSeenBy(), m.Member)
 	})
-	if len(c.Members) > 0 && c.shortfall(job) == "" {
+	if len(c.Members) > 0 && c.shortfall(j) == "" {
 		return ""
 	}
-	if job.MemberOf != "" && len(r.GetParents()) > 0 {
-		return job.MemberOf + " ran on " + api.ListNames(r.GetSeenBy()) + ", where this job cannot run now (member_of)"
+	if j.MemberOf != "" && len(r.GetParents()) > 0 {
+		return j.MemberOf + " ran on " + api.ListNames(r.GetSeenBy()) + ", where this job cannot run now (member_of)"
 	}
 	return "its file is only on " + strings.Join(r.GetSeenBy(), ", ") + ", where the job cannot run now"
 }
@@ -108,14 +108,14 @@ func (w Wait) Of(r *orrerypb.ExecutionRecord) Wait {
 
 // LastingShortfall returns why none of the members could run a job even after their pauses and drains. It returns "" if
 // one could, or none is known.
-func (c Cluster) LastingShortfall(job job.Job) string {
-	p, refusal := c.placement(job), ""
+func (c Cluster) LastingShortfall(j job.Job) string {
+	p, refusal := c.placement(j), ""
 	for _, m := range c.Members {
 		m.Drains = false
 		if !p.Suits(m) {
 			continue
 		}
-		against := RefusalOfUser(job, m)
+		against := RefusalOfUser(j, m)
 		if against == "" {
 			return ""
 		}
@@ -132,15 +132,15 @@ func (c Cluster) LastingShortfall(job job.Job) string {
 
 // RefusalOfUser returns a clause if a member would get the attempts of a job, and fail them because of its su. Otherwise it
 // returns "".
-func RefusalOfUser(job job.Job, m placement.Candidate) string {
-	if against := placement.AgainstSu(strings.TrimSpace(job.ExecutorConfig["su"]), m); against != "" && job.Executor == option.ExecutorShell {
+func RefusalOfUser(j job.Job, m placement.Candidate) string {
+	if against := placement.AgainstSu(strings.TrimSpace(j.ExecutorConfig["su"]), m); against != "" && j.Executor == option.ExecutorShell {
 		return m.Member + " " + against
 	}
 	return ""
 }
 
-func (c Cluster) shortfall(job job.Job) string {
-	p, pause := c.placement(job), ""
+func (c Cluster) shortfall(j job.Job) string {
+	p, pause := c.placement(j), ""
 	for _, m := range c.Members {
 		if p.Against(m) != "" {
 			continue
@@ -156,8 +156,8 @@ func (c Cluster) shortfall(job job.Job) string {
 
 // placement returns what a job and its scope ask of a member. Only the leader knows what members have, so without its
 // reports it asks for no resources.
-func (c Cluster) placement(job job.Job) placement.Placement {
-	p := job.Placement(c.Config)
+func (c Cluster) placement(j job.Job) placement.Placement {
+	p := j.Placement(c.Config)
 	reported := slices.ContainsFunc(c.Members, func(m placement.Candidate) bool { return m.Has != nil })
 	p.Uses = maps.Clone(p.Uses)
 	maps.DeleteFunc(p.Uses, func(name string, _ int64) bool {
@@ -165,11 +165,11 @@ func (c Cluster) placement(job job.Job) placement.Placement {
 		return shared || !reported
 	})
 	if c.Confine != nil {
-		p.Confinement = c.Confine(&job)
+		p.Confinement = c.Confine(&j)
 	}
-	p.Needs |= wire.ParentFeatures(c.execution, &job)
+	p.Needs |= wire.ParentFeatures(c.execution, &j)
 	if c.State != nil && slices.ContainsFunc(c.Members, func(m placement.Candidate) bool { return m.Missing != 0 }) {
-		view, _ := c.State.Job(job.Name) // without it, only the job's own needs are known
+		view, _ := c.State.Job(j.Name) // without it, only the job's own needs are known
 		p.Needs |= placement.Features(view.GetNeeds())
 	}
 	return p

@@ -65,6 +65,6 @@ func Unheard(j job.Job, p placement.Placement, members []placement.Candidate) st
 }
 
 // Unwatched returns why no member could watch the triggers of a job, or "" if one could.
-func (c Cluster) Unwatched(job job.Job) string {
-	return cmp.Or(c.shortfall(job), Unheard(job, c.placement(job), c.Members))
+func (c Cluster) Unwatched(j job.Job) string {
+	return cmp.Or(c.shortfall(j), Unheard(j, c.placement(j), c.Members))
 }

@@ -70,8 +70,8 @@ func (c *Client) checkKeysOf(put *orrerypb.PutJobRequest) error {
 
 // CheckKeys rejects a job that gets a call trigger with a flawed key; the error is Invalid. It passes over the secrets
 // that this member cannot open, or that the caller may not know of.
-func (c *Client) CheckKeys(job job.Job) error {
-	names := job.CallSecrets()
+func (c *Client) CheckKeys(j job.Job) error {
+	names := j.CallSecrets()
 	if len(names) == 0 {
 		return nil
 	}
@@ -79,9 +79,9 @@ func (c *Client) CheckKeys(job job.Job) error {
 	for _, secret := range secrets {
 		key, err := c.gateway.vault.Open(secret.GetName(), secret.GetSealed())
 		if flaw := keyFlaw(key); err == nil && flaw != "" {
-			stored, _ := c.LatestJob(job.Name)
+			stored, _ := c.LatestJob(j.Name)
 			if !slices.Contains(DefinitionOf(stored).CallSecrets(), secret.GetName()) {
-				return flawedKey(secret.GetName(), job.Name, flaw)
+				return flawedKey(secret.GetName(), j.Name, flaw)
 			}
 		}
 	}

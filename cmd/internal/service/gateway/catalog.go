@@ -210,26 +210,26 @@ func (k Catalog) ScopeNames() (names []string) {
 }
 
 // Confine returns where and as whom a job may run, or nil if nothing restricts that.
-func (k Catalog) Confine(job *job.Job) *placement.Confinement {
-	if scope := k.Scope(job.Scope()); scope != nil { // it may be one that is not stored yet
-		return scope.Confine(job)
+func (k Catalog) Confine(j *job.Job) *placement.Confinement {
+	if scope := k.Scope(j.Scope()); scope != nil { // it may be one that is not stored yet
+		return scope.Confine(j)
 	}
-	return k.Scopes.Confine(job)
+	return k.Scopes.Confine(j)
 }
 
 // Placement returns what a job and its scope ask of a member, apart from resources.
-func (k Catalog) Placement(job *job.Job) placement.Placement {
-	p := job.Placement(k.Config)
-	p.Uses, p.Confinement = nil, k.Confine(job)
+func (k Catalog) Placement(j *job.Job) placement.Placement {
+	p := j.Placement(k.Config)
+	p.Uses, p.Confinement = nil, k.Confine(j)
 	return p
 }
 
 // Intrusion returns a clause if a job outside the defined scopes would run as the user of one on some of the members,
 // or else "". That happens only in clusters that an earlier release created.
-func (k Catalog) Intrusion(job *job.Job, members []placement.Candidate) string {
+func (k Catalog) Intrusion(j *job.Job, members []placement.Candidate) string {
 	for _, m := range members {
-		owner := k.Scopes.Intrusion(job, m)
-		if owner != nil && k.Scope(job.Scope()) == nil && m.Remote.Takes(k.Placement(job)) {
+		owner := k.Scopes.Intrusion(j, m)
+		if owner != nil && k.Scope(j.Scope()) == nil && m.Remote.Takes(k.Placement(j)) {
 			return fmt.Sprintf("has no defined scope, so on %s it runs as %s, and shares its files and secrets with the jobs of scope %s: "+
 				"give it a scope, or run it as a user that no scope uses", m.Member, owner.User, owner.Scope)
 		}
@@ -238,9 +238,9 @@ func (k Catalog) Intrusion(job *job.Job, members []placement.Candidate) string {
 }
 
 // CheckJob is what the state checks of a job in its scope, except for its secrets.
-func (k Catalog) CheckJob(job job.Job) error {
-	if scope := k.Scope(job.Scope()); scope != nil {
-		return scope.CheckJob(job)
+func (k Catalog) CheckJob(j job.Job) error {
+	if scope := k.Scope(j.Scope()); scope != nil {
+		return scope.CheckJob(j)
 	}
 	return nil
 }

@@ -132,25 +132,25 @@ func (e NothingChanged) Unwrap() error { return e.Reason }
 // JobAfter returns a job after its write. If the write does not have it, it reads the job again; if that is gone too,
 // it returns what the write itself determines of the definition job. The write has succeeded in any case, so the error
 // is Unknown.
-func (c *Client) JobAfter(w Written, job job.Job) (*orrerypb.JobView, error) {
+func (c *Client) JobAfter(w Written, j job.Job) (*orrerypb.JobView, error) {
 	if w.Job != nil {
 		return w.Job, nil
 	}
-	view, err := c.PeekJob(job.Name)
+	view, err := c.PeekJob(j.Name)
 	switch {
 	case check.CodeOf(err) == check.NotFound:
-		return w.ViewOf(job), nil
+		return w.ViewOf(j), nil
 	case err != nil:
 		return nil, check.Errorf(check.Unknown, "the write succeeded, but job %q could not be read afterwards: %v",
-			job.Name, err)
+			j.Name, err)
 	}
 	return view, nil
 }
 
 // ViewOf returns a view of a job with only what the write itself determines.
-func (w Written) ViewOf(job job.Job) *orrerypb.JobView {
+func (w Written) ViewOf(j job.Job) *orrerypb.JobView {
 	return &orrerypb.JobView{
-		Record: &orrerypb.JobRecord{Version: w.GetVersion(), Job: wire.FromJob(job)},
-		State:  &orrerypb.JobState{Name: job.Name, Version: w.GetVersion(), Disabled: job.Disabled},
+		Record: &orrerypb.JobRecord{Version: w.GetVersion(), Job: wire.FromJob(j)},
+		State:  &orrerypb.JobState{Name: j.Name, Version: w.GetVersion(), Disabled: j.Disabled},
 	}
 }

@@ -130,8 +130,8 @@ type Features struct {
 }
 
 // FeaturesOf returns what it takes to store a job with its counters, which may be nil.
-func FeaturesOf(job job.Job, tally *orrerypb.Tally) Features {
-	return Features{Tally: tally != nil, Compat: job.Compat != schedule.CompatDefault}
+func FeaturesOf(j job.Job, tally *orrerypb.Tally) Features {
+	return Features{Tally: tally != nil, Compat: j.Compat != schedule.CompatDefault}
 }
 
 // Supports reports whether the state's version has the features.

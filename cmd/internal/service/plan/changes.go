@@ -64,14 +64,14 @@ func (l *List) decodeAll(some []*listedJob) (all []change) {
 	return all
 }
 
-func (l *List) compare(read *definition.Definition, job job.Job) change {
-	current := l.existing[job.Name].view()
-	_ = assignScope(&job, current, l.scope, l.client.Caller().Rights) // checked by checkOwners
+func (l *List) compare(read *definition.Definition, j job.Job) change {
+	current := l.existing[j.Name].view()
+	_ = assignScope(&j, current, l.scope, l.client.Caller().Rights) // checked by checkOwners
 	wanted := compare(
 		current,
-		job,
+		j,
 		l.catalog.Config,
-		l.client.SeesSecrets(job.Scope()) && (current == nil || l.client.SeesSecrets(gateway.ScopeOf(current))),
+		l.client.SeesSecrets(j.Scope()) && (current == nil || l.client.SeesSecrets(gateway.ScopeOf(current))),
 	)
 	wanted.source, wanted.tally = read.Source.Compact(), importedTally(&read.Job)
 	return wanted
@@ -139,17 +139,17 @@ func (l *List) jobAfter(name string) (job.Job, bool) {
 }
 
 // schedule returns the description of a job's schedule, and its next due times.
-func (l *List) schedule(job job.Job) (text string, next []api.Occurrence) {
+func (l *List) schedule(j job.Job) (text string, next []api.Occurrence) {
 	created, cfg := l.now, l.catalog.Config
-	if current := l.existing[job.Name]; current != nil {
+	if current := l.existing[j.Name]; current != nil {
 		created = wire.Time(current.createdNs)
 	}
-	if l.next > 0 && !job.Disabled {
-		if schedule, err := schedule.Parse(job.ScheduleSpec(cfg, created)); err == nil {
-			next = agenda.OccurrencesOf(job, schedule, l.catalog.Pauses, l.now, l.next)
+	if l.next > 0 && !j.Disabled {
+		if schedule, err := schedule.Parse(j.ScheduleSpec(cfg, created)); err == nil {
+			next = agenda.OccurrencesOf(j, schedule, l.catalog.Pauses, l.now, l.next)
 		}
 	}
-	return api.DescribeSchedule(job, cfg, created), next
+	return api.DescribeSchedule(j, cfg, created), next
 }
 
 // Edit is what a list does to one job.

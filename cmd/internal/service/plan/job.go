@@ -157,8 +157,8 @@ func (j Job) RunUpdated(c *gateway.Client, put gateway.Written) (gateway.Written
 }
 
 // cautions returns the cautions about replacing the stored job, if there is one, with j.
-func cautions(replaced *storedJob, j *api.Job, job job.Job, cfg job.ClusterConfig) []string {
-	if !j.MayNeedCaution() && job.Triggers == nil {
+func cautions(replaced *storedJob, j *api.Job, def job.Job, cfg job.ClusterConfig) []string {
+	if !j.MayNeedCaution() && def.Triggers == nil {
 		return nil
 	}
 	view := replaced.view()
@@ -167,7 +167,7 @@ func cautions(replaced *storedJob, j *api.Job, job job.Job, cfg job.ClusterConfi
 	}
 	stored := gateway.DefinitionOf(view)
 	return slices.Concat(
-		j.Cautions(stored, job, cfg), movedDates(view, job, cfg, time.Now()), triggerWarnings(stored, job),
+		j.Cautions(stored, def, cfg), movedDates(view, def, cfg, time.Now()), triggerWarnings(stored, def),
 	)
 }
 
@@ -188,13 +188,13 @@ func historyCautions(stored *orrerypb.JobView, j job.Job) []string {
 }
 
 // keepEmptyConcurrency preserves an explicit concurrency of "": Terraform compares it.
-func keepEmptyConcurrency(body []byte, job *job.Job) {
+func keepEmptyConcurrency(body []byte, j *job.Job) {
 	if !bytes.Contains(bytes.ToLower(body), []byte("concurrency")) {
 		return
 	}
 	var sent struct{ Concurrency *string }
 	if json.Unmarshal(body, &sent) == nil && sent.Concurrency != nil && *sent.Concurrency == "" {
-		api.KeepEmptyConcurrency(job)
+		api.KeepEmptyConcurrency(j)
 	}
 }
 

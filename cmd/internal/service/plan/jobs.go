@@ -28,12 +28,12 @@ type jobSet[S any] struct {
 
 // add adds a job at a position of the list, from 1, or replaces the one with its name. It fails if the list
 // is too long.
-func (s *jobSet[S]) add(job job.Job, position int, source S) (*compactJob[S], error) {
-	s.needs += len(job.Needs) + len(job.WaitFor)
+func (s *jobSet[S]) add(j job.Job, position int, source S) (*compactJob[S], error) {
+	s.needs += len(j.Needs) + len(j.WaitFor)
 	if len(s.byName)+s.needs >= maxJobs {
 		return nil, tooManyJobs()
 	}
-	return s.put(&compactJob[S]{stepOf(job, position), source}), nil
+	return s.put(&compactJob[S]{stepOf(j, position), source}), nil
 }
 
 func (s *jobSet[S]) put(j *compactJob[S]) *compactJob[S] {

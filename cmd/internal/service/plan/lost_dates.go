@@ -93,8 +93,8 @@ func WarnOfDisabling(c *gateway.Client, name string) {
 }
 
 // isDoneForToday reports whether a job has had a due time for today's date, and has no more for it.
-func isDoneForToday(job job.Job, cfg job.ClusterConfig, now time.Time) bool {
-	s, err := schedule.Parse(job.ScheduleSpec(cfg, now))
+func isDoneForToday(j job.Job, cfg job.ClusterConfig, now time.Time) bool {
+	s, err := schedule.Parse(j.ScheduleSpec(cfg, now))
 	return err == nil && s != nil && hasPassed(s, s.DateOf(now), now)
 }
 

@@ -29,9 +29,9 @@ func (ch change) order() step {
 	return s
 }
 
-func stepOf(job job.Job, position int) step {
-	s := step{name: job.Name, waits: int32(len(job.WaitFor)), position: int32(position)}
-	for _, need := range slices.Concat(job.Needs, job.WaitFor) {
+func stepOf(j job.Job, position int) step {
+	s := step{name: j.Name, waits: int32(len(j.WaitFor)), position: int32(position)}
+	for _, need := range slices.Concat(j.Needs, j.WaitFor) {
 		s.needs = append(s.needs, need.Job)
 	}
 	s.needs = slices.Clip(s.needs)

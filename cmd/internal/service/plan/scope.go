@@ -17,8 +17,8 @@ import (
 
 // assignScope sets the scope of a job: that of its definition, else that of its list, else that of the existing job,
 // else the home of its author. Applying a list never takes a job from another scope.
-func assignScope(job *job.Job, current *orrerypb.JobView, list string, author access.Rights) error {
-	declared, hasScope := job.Metadata[api.ScopeKey]
+func assignScope(j *job.Job, current *orrerypb.JobView, list string, author access.Rights) error {
+	declared, hasScope := j.Metadata[api.ScopeKey]
 	existing := gateway.ScopeOf(current)
 	switch {
 	case hasScope && list != "" && declared != list:
@@ -28,13 +28,13 @@ func assignScope(job *job.Job, current *orrerypb.JobView, list string, author ac
 		return check.Errorf(check.Conflict, "it belongs to scope %q: to move it, write scope: %s in its definition",
 			existing, list)
 	case existing != "":
-		api.SetScope(job, existing, api.HasScopeInMetadata(current.GetRecord().GetJob().GetLabels()))
+		api.SetScope(j, existing, api.HasScopeInMetadata(current.GetRecord().GetJob().GetLabels()))
 	case list != "":
-		api.SetScope(job, list, true)
+		api.SetScope(j, list, true)
 	case current == nil:
 		home, err := author.Home()
 		if home != "" {
-			api.SetScope(job, home, false)
+			api.SetScope(j, home, false)
 		}
 		return err
 	}
@@ -42,15 +42,15 @@ func assignScope(job *job.Job, current *orrerypb.JobView, list string, author ac
 }
 
 // assignOwnScope is assignScope for a single job. Until a scope is defined, scopes are labels that a write replaces.
-func assignOwnScope(c *gateway.Client, job *job.Job, k gateway.Catalog) error {
-	if _, hasScope := job.Metadata[api.ScopeKey]; hasScope || (!k.Scoped && !c.Caller().FromState()) {
+func assignOwnScope(c *gateway.Client, j *job.Job, k gateway.Catalog) error {
+	if _, hasScope := j.Metadata[api.ScopeKey]; hasScope || (!k.Scoped && !c.Caller().FromState()) {
 		return nil
 	}
-	current, err := c.LatestJob(job.Name)
+	current, err := c.LatestJob(j.Name)
 	if err != nil && check.CodeOf(err) != check.NotFound {
 		return err
 	}
-	return assignScope(job, current, "", c.Caller().Rights)
+	return assignScope(j, current, "", c.Caller().Rights)
 }
 
 // assignNamedScope is assignScope for a calendar, or a pause of jobs. list is "" unless it is a defined scope: those
@@ -93,22 +93,22 @@ func definedScope(name string, k gateway.Catalog, all []*definition.Definition) 
 
 // scopeWarnings reports, for a job outside the defined scopes, a name that resembles one of theirs, and what their
 // users mean for it.
-func scopeWarnings(r roster, k gateway.Catalog, job job.Job) (all []string) {
-	if !k.Scoped || k.Scope(job.Scope()) != nil {
+func scopeWarnings(r roster, k gateway.Catalog, j job.Job) (all []string) {
+	if !k.Scoped || k.Scope(j.Scope()) != nil {
 		return nil
 	}
-	if near := check.Nearest(job.Scope(), k.ScopeNames()); near != "" && job.Scope() != "" {
+	if near := check.Nearest(j.Scope(), k.ScopeNames()); near != "" && j.Scope() != "" {
 		all = append(all, fmt.Sprintf("scope %s is not defined, so it is only a label; did you mean %s?",
-			job.Scope(), near))
+			j.Scope(), near))
 	}
-	members, p := r.alive, placement.Placement{Tags: job.Tags, Scope: job.Scope()}
-	if intrusion := k.Intrusion(&job, members); intrusion != "" {
+	members, p := r.alive, placement.Placement{Tags: j.Tags, Scope: j.Scope()}
+	if intrusion := k.Intrusion(&j, members); intrusion != "" {
 		return append(all, intrusion)
 	}
-	if job.Elsewhere() || p.Shortfall(members) != "" { // checkInCluster or workerWarnings reports that
+	if j.Elsewhere() || p.Shortfall(members) != "" { // checkInCluster or workerWarnings reports that
 		return all
 	}
-	p.Confinement = k.Confine(&job)
+	p.Confinement = k.Confine(&j)
 	if p.Shortfall(members) != "" {
 		all = append(all,
 			"waits: "+p.Shortfall(members)+": give the job a scope, or add another user to the member's run-as")

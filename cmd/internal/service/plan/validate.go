@@ -93,23 +93,23 @@ func (l *List) validate(j *api.Job) (job.Job, []string, error) {
 
 // checkInCluster is the part of validateJob that follows the conversion. It adds to warnings.
 func checkInCluster(
-	c *gateway.Client, members roster, j *api.Job, job job.Job, cfg job.ClusterConfig, warnings []string,
+	c *gateway.Client, members roster, j *api.Job, def job.Job, cfg job.ClusterConfig, warnings []string,
 ) (job.Job, []string, error) {
-	offered, err := checkExecutor(members, job.Executor)
-	if err := cmp.Or(cfg.Calendars.Check(job.Days), err); err != nil {
-		return job, nil, err
+	offered, err := checkExecutor(members, def.Executor)
+	if err := cmp.Or(cfg.Calendars.Check(def.Days), err); err != nil {
+		return def, nil, err
 	}
-	if !offered && !job.Elsewhere() {
+	if !offered && !def.Elsewhere() {
 		warnings = append(warnings,
-			"no alive member offers executor "+placement.NameExecutor(job.Executor)+": the job will wait for one")
+			"no alive member offers executor "+placement.NameExecutor(def.Executor)+": the job will wait for one")
 	}
-	if why := shortfall(members, job, cfg); why != "" {
+	if why := shortfall(members, def, cfg); why != "" {
 		warnings = append(warnings, "waits: "+why)
 	} else {
-		warnings = append(warnings, explain.UpgradeWarnings(job.Placement(cfg), members.alive)...)
+		warnings = append(warnings, explain.UpgradeWarnings(def.Placement(cfg), members.alive)...)
 	}
-	warnings = append(warnings, missingSecrets(c, job)...)
-	return job, append(warnings, j.Warnings(job, cfg, time.Now())...), nil
+	warnings = append(warnings, missingSecrets(c, def)...)
+	return def, append(warnings, j.Warnings(def, cfg, time.Now())...), nil
 }
 
 // validateAsEdit accepts a rejected job, with a warning, if its stored version has the same invalid values.
@@ -145,11 +145,11 @@ func problemsOf(members roster, j *api.Job, cfg job.ClusterConfig, err error) []
 
 // shortfall returns why no alive member matches the job's tags, or "" if one does. checkExecutor covers
 // missing executors, and workerWarnings what remote workers take.
-func shortfall(members roster, job job.Job, cfg job.ClusterConfig) string {
-	if len(job.Tags) == 0 {
+func shortfall(members roster, j job.Job, cfg job.ClusterConfig) string {
+	if len(j.Tags) == 0 {
 		return ""
 	}
-	p := job.Placement(cfg)
+	p := j.Placement(cfg)
 	p.Uses = nil // see useWarnings
 	if !slices.ContainsFunc(members.alive, func(m placement.Candidate) bool {
 		return slices.Contains(m.Executors, p.Executor)
@@ -168,30 +168,30 @@ func shortfall(members roster, job job.Job, cfg job.ClusterConfig) string {
 
 // fitWarnings reports what keeps a job from the members that have its tags and its executor: its user, its scope, or what it
 // uses of a member. Other checks report a job that has no such members.
-func fitWarnings(r roster, k gateway.Catalog, job job.Job) []string {
-	isConfined := k.Scope(job.Scope()) != nil
-	if job.Elsewhere() || (job.ExecutorConfig["su"] == "" && len(job.Uses) == 0 && !isConfined) {
+func fitWarnings(r roster, k gateway.Catalog, j job.Job) []string {
+	isConfined := k.Scope(j.Scope()) != nil
+	if j.Elsewhere() || (j.ExecutorConfig["su"] == "" && len(j.Uses) == 0 && !isConfined) {
 		return nil
 	}
-	p := job.Placement(k.Config)
+	p := j.Placement(k.Config)
 	p.Uses = nil
 	matching := slices.DeleteFunc(slices.Clone(r.reported()), func(m placement.Candidate) bool { return !p.Suits(m) })
 	if len(matching) == 0 || slices.ContainsFunc(matching, func(m placement.Candidate) bool { return m.UsersUnknown }) {
 		return nil
 	}
-	p.Uses = maps.Clone(job.Uses)
+	p.Uses = maps.Clone(j.Uses)
 	maps.DeleteFunc(
 		p.Uses, func(name string, _ int64) bool { return !placement.BuiltinResource(name) },
 	) // see useWarnings
 	if isConfined {
-		p.Confinement = k.Confine(&job)
+		p.Confinement = k.Confine(&j)
 	}
 	if !slices.ContainsFunc(matching, p.Suits) {
 		return []string{"waits: " + p.Shortfall(matching)}
 	}
 	var refusals []string
 	for _, m := range matching {
-		if refusal := explain.RefusalOfUser(job, m); refusal != "" && p.Suits(m) {
+		if refusal := explain.RefusalOfUser(j, m); refusal != "" && p.Suits(m) {
 			refusals = append(refusals, refusal)
 		}
 	}
@@ -226,13 +226,13 @@ func checkExecutor(members roster, name string) (offered bool, err error) {
 }
 
 // useWarnings reports what a job uses that the cluster lacks.
-func useWarnings(k gateway.Catalog, job job.Job) (all []string) {
-	for _, name := range slices.Sorted(maps.Keys(job.Uses)) {
+func useWarnings(k gateway.Catalog, j job.Job) (all []string) {
+	for _, name := range slices.Sorted(maps.Keys(j.Uses)) {
 		capacity, ofCluster := k.Capacities[name]
 		switch near := check.Nearest(name, k.Resources()); {
-		case ofCluster && job.Uses[name] > capacity:
-			all = append(all, fmt.Sprintf("uses.%s: %d is more than its capacity, %d", name, job.Uses[name], capacity))
-		case ofCluster && api.StartsEverywhere(job, k.Config):
+		case ofCluster && j.Uses[name] > capacity:
+			all = append(all, fmt.Sprintf("uses.%s: %d is more than its capacity, %d", name, j.Uses[name], capacity))
+		case ofCluster && api.StartsEverywhere(j, k.Config):
 			all = append(all, api.SharedUseWarning(name))
 		case ofCluster || placement.BuiltinResource(name):
 		case near != "":
@@ -249,8 +249,8 @@ func useWarnings(k gateway.Catalog, job job.Job) (all []string) {
 
 // missingSecrets warns about secrets that a job refers to but that are not set. They may be set later, but
 // until then its runs fail.
-func missingSecrets(c *gateway.Client, job job.Job) (warnings []string) {
-	names := job.SecretNames()
+func missingSecrets(c *gateway.Client, j job.Job) (warnings []string) {
+	names := j.SecretNames()
 	if len(names) == 0 {
 		return nil
 	}
@@ -261,7 +261,7 @@ func missingSecrets(c *gateway.Client, job job.Job) (warnings []string) {
 	for _, name := range names {
 		if !slices.ContainsFunc(known, func(s *orrerypb.SecretView) bool { return s.GetName() == name }) {
 			warning := "secret " + name + " is not set, so executions will fail: set it with orrery secret set " + name
-			if scope := job.Scope(); scope != "" {
+			if scope := j.Scope(); scope != "" {
 				warning += " --scope " + scope
 			}
 			warnings = append(warnings, warning)

@@ -14,15 +14,15 @@ import (
 )
 
 // workerWarnings reports a job that only remote workers match, if they do not take it or cannot watch its triggers. The
-// job must have its final scope.
-func workerWarnings(r roster, k gateway.Catalog, job job.Job) []string {
+// j must have its final scope.
+func workerWarnings(r roster, k gateway.Catalog, j job.Job) []string {
 	members := r.alive
-	if job.Elsewhere() || !slices.ContainsFunc(members, gateway.IsRemote) {
+	if j.Elsewhere() || !slices.ContainsFunc(members, gateway.IsRemote) {
 		return nil
 	}
-	p := k.Placement(&job)
+	p := k.Placement(&j)
 	if slices.ContainsFunc(members, p.Suits) {
-		if why := explain.Unheard(job, p, members); why != "" {
+		if why := explain.Unheard(j, p, members); why != "" {
 			return []string{"triggers: " + why}
 		}
 	} else if slices.ContainsFunc(r.asOrdinary, p.Suits) { // other checks report the rest
@@ -65,7 +65,7 @@ func takenBy(c *gateway.Client, worker placement.Remote) (scopes, jobs []string,
 	if err != nil {
 		return nil, nil, err
 	}
-	takes := func(job job.Job) bool { return worker.Takes(k.Placement(&job)) }
+	takes := func(j job.Job) bool { return worker.Takes(k.Placement(&j)) }
 	scopes = slices.DeleteFunc(k.ScopeNames(), func(name string) bool {
 		return !takes(job.Job{Metadata: map[string]string{job.ScopeKey: name}})
 	})

@@ -452,13 +452,13 @@ func (r Rehearsal) RunAll(seeds int, progress func(part float64) bool) (*Answer,
 
 // Put returns the rehearsal with a job added, or replaced if the name exists. The durations of
 // the old job are kept.
-func (r Rehearsal) Put(job job.Job) Rehearsal {
+func (r Rehearsal) Put(def job.Job) Rehearsal {
 	r.Jobs = slices.Clone(r.Jobs)
-	i := slices.IndexFunc(r.Jobs, func(j Job) bool { return j.Name == job.Name })
+	i := slices.IndexFunc(r.Jobs, func(j Job) bool { return j.Name == def.Name })
 	if i < 0 {
-		r.Jobs = append(r.Jobs, Job{Job: job})
+		r.Jobs = append(r.Jobs, Job{Job: def})
 	} else {
-		r.Jobs[i].Job = job
+		r.Jobs[i].Job = def
 	}
 	return r
 }

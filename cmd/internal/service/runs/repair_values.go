@@ -202,9 +202,9 @@ func mayGetOtherParents(c *gateway.Client, j job.Job, parents []*orrerypb.Parent
 }
 
 // currentParents returns the parents of an execution of a job under the names that their jobs have now.
-func currentParents(c *gateway.Client, job job.Job, x *orrerypb.ExecutionRecord) []*orrerypb.Parent {
+func currentParents(c *gateway.Client, j job.Job, x *orrerypb.ExecutionRecord) []*orrerypb.Parent {
 	var needed []*orrerypb.JobState
-	for _, need := range job.Needs {
+	for _, need := range j.Needs {
 		if view, err := c.PeekJob(need.Job); err == nil {
 			needed = append(needed, view.GetState())
 		}

@@ -30,14 +30,14 @@ func StartItems(c *gateway.Client, job string, r api.ItemRun, wish Wish) ([]api.
 }
 
 // withList adds the chosen items to some values, as the parameter with a job's list, if that is required.
-func withList(job job.Job, names []string, read Values) Values {
-	if p, isParam := job.Params[job.Each.From]; !isParam || p.Default != nil {
+func withList(j job.Job, names []string, read Values) Values {
+	if p, isParam := j.Params[j.Each.From]; !isParam || p.Default != nil {
 		return read
 	}
 	return func() (map[string]string, error) {
 		given, err := read()
 		list, _ := json.Marshal(names) // strings never fail
-		values := map[string]string{job.Each.From: string(list)}
+		values := map[string]string{j.Each.From: string(list)}
 		maps.Copy(values, given)
 		return values, err
 	}

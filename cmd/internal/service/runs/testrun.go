@@ -187,8 +187,8 @@ func checkOverlap(c *gateway.Client, j job.Job) error {
 
 // sealedSecrets returns the sealed secrets of a job, if the caller may use them. As in any run, a secret that is not
 // set fails the attempt.
-func sealedSecrets(c *gateway.Client, job job.Job, scope *access.Scope) (map[string][]byte, error) {
-	names := job.SecretNames()
+func sealedSecrets(c *gateway.Client, j job.Job, scope *access.Scope) (map[string][]byte, error) {
+	names := j.SecretNames()
 	if len(names) == 0 {
 		return nil, nil
 	}
@@ -199,7 +199,7 @@ func sealedSecrets(c *gateway.Client, job job.Job, scope *access.Scope) (map[str
 	sealed := map[string][]byte{}
 	for _, secret := range secrets {
 		switch {
-		case !access.MayUseSecret(job.Scope(), scope, secret.GetName(), secret.GetScope()):
+		case !access.MayUseSecret(j.Scope(), scope, secret.GetName(), secret.GetScope()):
 			return nil, check.Invalidf("secret %q is not for this job: expected a secret of the job's scope, or one that the scope lists in secrets", secret.GetName())
 		case secret.GetAdmin() && !c.Caller().IsAdmin():
 			return nil, check.Invalidf("secret %q is reserved for jobs written by admins: %s",

@@ -138,20 +138,20 @@ type moves struct {
 }
 
 // examine adds to found how the change moves a job.
-func (s change) examine(job job.Job, created time.Time, found *moves) {
-	switch move, date := s.firstMove(job, created); {
+func (s change) examine(j job.Job, created time.Time, found *moves) {
+	switch move, date := s.firstMove(j, created); {
 	case date != "":
 		found.redated = append(found.redated, move+"; "+date)
 	case move != "":
 		found.moved = append(found.moved, move)
 	}
-	was := job.Placement(s.before).Targets == placement.TargetsAll
-	is := job.Placement(s.after).Targets == placement.TargetsAll
+	was := j.Placement(s.before).Targets == placement.TargetsAll
+	is := j.Placement(s.after).Targets == placement.TargetsAll
 	switch {
 	case is && !was:
-		found.placed = append(found.placed, job.Name+": on all matching members instead of one")
+		found.placed = append(found.placed, j.Name+": on all matching members instead of one")
 	case was && !is:
-		found.placed = append(found.placed, job.Name+": on one matching member instead of all")
+		found.placed = append(found.placed, j.Name+": on one matching member instead of all")
 	}
 }
 
@@ -170,10 +170,10 @@ func (s change) formatTime(t time.Time) string {
 
 // firstMove compares a job's schedule under the old and the new settings. move describes the first due time that
 // differs. date warns that the job would miss a date or run twice for one. Each result is "" if it does not apply.
-func (s change) firstMove(job job.Job, created time.Time) (move, date string) {
-	before, beforeErr := schedule.Parse(job.ScheduleSpec(s.before, created))
-	after, afterErr := schedule.Parse(job.ScheduleSpec(s.after, created))
-	if job.Disabled || beforeErr != nil || afterErr != nil {
+func (s change) firstMove(j job.Job, created time.Time) (move, date string) {
+	before, beforeErr := schedule.Parse(j.ScheduleSpec(s.before, created))
+	after, afterErr := schedule.Parse(j.ScheduleSpec(s.after, created))
+	if j.Disabled || beforeErr != nil || afterErr != nil {
 		// A schedule that cannot be parsed is not reported here. If the new time zone is unknown, the leader rejects
 		// the change.
 		return "", ""
@@ -187,9 +187,9 @@ func (s change) firstMove(job job.Job, created time.Time) (move, date string) {
 		case was.Equal(is):
 			continue
 		case is.IsZero():
-			return job.Name + ": not at " + s.formatTime(was), "it will never be due again"
+			return j.Name + ": not at " + s.formatTime(was), "it will never be due again"
 		case was.IsZero():
-			return job.Name + ": at " + s.formatTime(is), "it may have run already"
+			return j.Name + ": at " + s.formatTime(is), "it may have run already"
 		case hour == 0 && after.DateOf(is) > before.DateOf(was):
 			date = fmt.Sprintf("it loses its execution for %s, unless that has run", before.DateOf(was))
 		case hour == 0 && after.DateOf(is) < before.DateOf(was):
@@ -198,7 +198,7 @@ func (s change) firstMove(job job.Job, created time.Time) (move, date string) {
 				date = fmt.Sprintf("that time is skipped if the job has run for %s", after.DateOf(is))
 			}
 		}
-		return fmt.Sprintf("%s: at %s instead of %s", job.Name, s.formatTime(is), s.formatTime(was)), date
+		return fmt.Sprintf("%s: at %s instead of %s", j.Name, s.formatTime(is), s.formatTime(was)), date
 	}
 	return "", ""
 }

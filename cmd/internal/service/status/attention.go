@@ -314,12 +314,12 @@ func (s *survey) addUnplaceable(r *Reporter) {
 }
 
 // lacksMember returns why no member could run a job that is due within [attention.Ahead], or else "".
-func lacksMember(cluster explain.Cluster, state *orrerypb.JobState, job job.Job) string {
+func lacksMember(cluster explain.Cluster, state *orrerypb.JobState, j job.Job) string {
 	next := wire.Time(max(state.GetNextNs(), state.GetPausedUntilNs()))
-	if state.GetNextNs() == 0 || next.Sub(cluster.Now) > attention.Ahead || job.Elsewhere() {
+	if state.GetNextNs() == 0 || next.Sub(cluster.Now) > attention.Ahead || j.Elsewhere() {
 		return ""
 	}
-	return cluster.LastingShortfall(job)
+	return cluster.LastingShortfall(j)
 }
 
 // addTriggers adds the first problem of each job's triggers.

@@ -249,11 +249,11 @@ func (s *survey) cautionForBookedRetry(k *concern, x *orrerypb.ExecutionRecord) 
 		b.Key, wire.Time(b.AtNs).UTC().Format(time.RFC3339), shellquote.Join(k.Job), x.Id)
 }
 
-// causeOf returns the cause as a clause, or "" if it is unknown. job and x may be missing.
-func (s *survey) causeOf(k *concern, job job.Job, x *orrerypb.ExecutionRecord) string {
+// causeOf returns the cause as a clause, or "" if it is unknown. j and x may be missing.
+func (s *survey) causeOf(k *concern, j job.Job, x *orrerypb.ExecutionRecord) string {
 	switch k.Kind {
 	case attention.Late:
-		return s.whyLate(k, job)
+		return s.whyLate(k, j)
 	case attention.Held:
 		return fmt.Sprintf("%d may have run before the restore", k.Bookings)
 	case attention.Stuck:
@@ -277,7 +277,7 @@ func (s *survey) causeOf(k *concern, job job.Job, x *orrerypb.ExecutionRecord) s
 		if x == nil && k.Bookings > 0 {
 			return fmt.Sprintf("failed bookings: %d", k.Bookings)
 		}
-		if line := explain.FirstPodFailure(x, job); line != "" {
+		if line := explain.FirstPodFailure(x, j); line != "" {
 			return endingOf(x) + "; " + line
 		}
 		return endingOf(x)
@@ -314,9 +314,9 @@ func (s *survey) finishBy(j job.Job, by time.Time) string {
 	return "its finish_by " + j.FinishBy + " " + cmp.Or(j.Timezone, s.zone, "UTC")
 }
 
-func (s *survey) whyLate(k *concern, job job.Job) string {
+func (s *survey) whyLate(k *concern, j job.Job) string {
 	by := wire.Time(k.Late.GetByNs())
-	promise := s.finishBy(job, by) + " for " + schedule.Date(k.Late.GetDate()).String()
+	promise := s.finishBy(j, by) + " for " + schedule.Date(k.Late.GetDate()).String()
 	if s.now.Before(by) {
 		promise += " cannot be met"
 	} else {

@@ -35,9 +35,9 @@ func (s *survey) concealForeignJobs(e *incident.Entry, k *concern, x *orrerypb.E
 }
 
 // relatedJobs returns the jobs that the words for a concern can name. x may be nil.
-func relatedJobs(k *concern, job job.Job, x *orrerypb.ExecutionRecord) []string {
-	names := slices.Concat([]string{k.Culprit, k.Stuck.GetAwaited(), job.MemberOf}, k.Behind, x.GetWaitsFor())
-	for _, need := range slices.Concat(job.Needs, job.WaitFor) {
+func relatedJobs(k *concern, j job.Job, x *orrerypb.ExecutionRecord) []string {
+	names := slices.Concat([]string{k.Culprit, k.Stuck.GetAwaited(), j.MemberOf}, k.Behind, x.GetWaitsFor())
+	for _, need := range slices.Concat(j.Needs, j.WaitFor) {
 		names = append(names, need.Job)
 	}
 	for _, parent := range x.GetParents() {

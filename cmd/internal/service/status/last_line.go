@@ -13,7 +13,7 @@ import (
 const maxLastLine = 300
 
 // lastLine returns the last line of a failed execution's excerpt.
-func lastLine(x *orrerypb.ExecutionRecord, job job.Job) string {
-	excerpt := explain.LastLines(x, job)
+func lastLine(x *orrerypb.ExecutionRecord, j job.Job) string {
+	excerpt := explain.LastLines(x, j)
 	return text.Shorten(strings.TrimSpace(excerpt[strings.LastIndexByte(excerpt, '\n')+1:]), maxLastLine)
 }

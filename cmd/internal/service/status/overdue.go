@@ -111,13 +111,13 @@ func delayOf(next []*orrerypb.JobView, k gateway.Catalog, now time.Time) delay {
 //
 // While a pause of all jobs is in force, the result is 0, because the leader then leaves all due times unchanged. Any
 // other pause in force explains no lateness, because a working leader records such a pause in the job at the due time.
-func lateDespite(pause *pause.Plan, late time.Duration, now time.Time) time.Duration {
-	window, found := pause.Window(now.Add(-behindAfter))
+func lateDespite(p *pause.Plan, late time.Duration, now time.Time) time.Duration {
+	window, found := p.Window(now.Add(-behindAfter))
 	for found && !window.Until.IsZero() && !window.Until.After(now) {
 		late = min(late, now.Sub(window.Until))
-		window, found = pause.Window(window.Until)
+		window, found = p.Window(window.Until)
 	}
-	if found && window.Contains(now) && pause.CoversAllJobs() {
+	if found && window.Contains(now) && p.CoversAllJobs() {
 		return 0
 	}
 	return late

@@ -113,16 +113,16 @@ type Lack struct{ Variables, Members []string }
 
 // Lack returns which of a job's outer variables it lacks. Only members that may run the job count, so a team learns
 // nothing about the others.
-func (c Check) Lack(job job.Job, variables []string) (l Lack) {
+func (c Check) Lack(j job.Job, variables []string) (l Lack) {
 	if len(variables) == 0 {
 		return l
 	}
-	wanted := job.Placement(c.catalog.Config)
+	wanted := j.Placement(c.catalog.Config)
 	p := placement.Placement{
 		Tags:        wanted.Tags,
 		Scope:       wanted.Scope,
 		Executor:    wanted.Executor,
-		Confinement: c.catalog.Confine(&job),
+		Confinement: c.catalog.Confine(&j),
 	}
 	for _, m := range c.members {
 		m.Drains = false
@@ -150,11 +150,11 @@ func (c Check) Lack(job job.Job, variables []string) (l Lack) {
 
 // Warnings returns the warning about a job that a caller has submitted. Callers that may not write it get none: they
 // could try out names.
-func (c Check) Warnings(caller *gateway.Client, job job.Job) []string {
-	if !caller.SeesSecrets(job.Scope()) {
+func (c Check) Warnings(caller *gateway.Client, j job.Job) []string {
+	if !caller.SeesSecrets(j.Scope()) {
 		return nil
 	}
-	if l := c.Lack(job, job.OuterVariables()); l.Variables != nil {
+	if l := c.Lack(j, j.OuterVariables()); l.Variables != nil {
 		return []string{l.String()}
 	}
 	return nil
