@@ -3,6 +3,7 @@ package orrerytest
 import (
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,6 +13,15 @@ import (
 )
 
 func TestDocumentedCommandsExist(t *testing.T) { documented.Commands(t, newRoot()) }
+
+func TestDocumentedTokensOfAScopeNameTheirRole(t *testing.T) {
+	for page, match := range documented.Matches(t, "orrery token create[^`#\n|]*", 3) {
+		words := strings.Fields(match[0])
+		if slices.Contains(words, "--scope") && !slices.Contains(words, "--role") {
+			t.Errorf("%s: %s: a role belongs in --role", page, match[0])
+		}
+	}
+}
 
 func TestExamplesWorkInZsh(t *testing.T) { usagetest.Examples(t, newRoot()) }
 

@@ -55,10 +55,10 @@ func repository(t *testing.T) fs.FS {
 }
 
 // A command begins a line or a span of code, or follows an operator of the shell, sudo, a variable or go run. It may
-// continue after a backslash.
+// continue after a backslash, and an operator within quotes or $(…) does not end it.
 const (
 	commandStart = "(?m)(?:^ *|`|\\| |&& |; |\\$\\(|sudo |[A-Z]=\\S+ |go run \\./cmd/)"
-	commandRest  = "(?:\\\\\n|[^`#\n|;&)])*"
+	commandRest  = "(?:\\\\\n|\\$\\([^)`\n]*\\)|\"[^\"`\n]*\"|'[^'`\n]*'|[^`#\n|;&)])*"
 )
 
 // Commands checks that each command line of the pages exists with its flags, and is spelled as in the help.
