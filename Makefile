@@ -154,13 +154,13 @@ sim-sandbox: ## run the sandbox's tests, all fault scenarios and 200 swarms with
 	LONG=1 go test -timeout 30m ./cmd/internal/lab/sandbox/...
 	$(SIM) run scenarios/ --set faults --engine sandbox
 	$(SIM) run scenarios/must-fail scenarios/bugs --engine sandbox --seeds 1..3
-	$(SIM) explore scenarios/swarm-upgrade --engine sandbox --seeds 200 --out out/failures
+	$(SIM) explore scenarios/swarm-restarts --engine sandbox --seeds 200 --out out/failures
 
 .PHONY: sim-soak
 sim-soak: ## simulate the large and long scenarios and 20,000 swarms (overnight)
 	$(SIM) run scenarios/thundering-herd scenarios/many-members scenarios/long-haul
 	$(SIM) explore scenarios/swarm --seeds 15000
-	$(SIM) explore scenarios/swarm-upgrade --seeds 5000
+	$(SIM) explore scenarios/swarm-restarts --seeds 5000
 
 .PHONY: campaign
 FOR ?= 1h
@@ -219,28 +219,11 @@ unit-test: ## test orrery.service with typical jobs, under systemd in a containe
 compose-test: image ## test the cluster of docker-compose.yml: replication, placement and leader failover
 	.ci/compose-test
 
-# The releases since 1.0.0, whose behaviour is promised.
-RELEASES = f67f7f8 d8f73a82 34b3fcf3
-ALL_RELEASES = 1879a41 48d6b2b $(RELEASES)
-FORMER ?= $(ALL_RELEASES)
-compat_package = ./cmd/internal/lab/compat/
-# The release with version 6 of the log. Tests named *OfVersion6* start from it, and *ThatVersion6* upgrade through it.
-SIXTH = f67f7f8
-BEFORE_SIXTH = 1879a41 48d6b2b
-skipped_from = $(if $(filter $(SIXTH),$1),ThatVersion6,$(if $(filter $(BEFORE_SIXTH),$1),OfVersion6,OfVersion6|ThatVersion6))
-.PHONY: former-releases
-former-releases: $(FORMER:%=out/orrery-%) $(if $(filter $(BEFORE_SIXTH),$(FORMER)),out/orrery-$(SIXTH))
-
+# The latest release, whose clusters this one must take over.
+FORMER ?= d0433822
 .PHONY: upgrade-test
-upgrade-test: former-releases ## run the tests named *_upgrade from each release, or from FORMER=COMMIT: a rolling upgrade, and the replay of its logs
-	$(foreach former,$(FORMER),LIVE_FORMER=$(CURDIR)/out/orrery-$(former) LIVE_SIXTH=$(CURDIR)/out/orrery-$(SIXTH) \
-		$(GOTEST) -count=1 -p 3 -run '_upgrade$$' -skip '$(call skipped_from,$(former))' $(filter-out $(compat_package),$(call packages_of,_upgrade)) &&) true
-
-.PHONY: compat-test
-compared = $(filter-out $(BEFORE_SIXTH),$(FORMER))
-compat-test: $(compared:%=out/orrery-%) ## compare today's answers, due times and behavior under faults with those of each release since 1.0.0, or of FORMER=COMMIT
-	$(if $(compared),,$(error nothing to compare: FORMER must name a release since 1.0.0, such as $(lastword $(RELEASES))))
-	$(foreach release,$(compared),LIVE_FORMER=$(CURDIR)/out/orrery-$(release) $(GOTEST) -count=1 -run '_upgrade$$' $(compat_package) &&) true
+upgrade-test: out/orrery-$(FORMER) ## run the tests named *_upgrade: real servers of the latest release are upgraded while jobs run
+	LIVE_FORMER=$(CURDIR)/$< $(GOTEST) -count=1 -run '_upgrade$$' $(call packages_of,_upgrade)
 
 # Both lanes of .ci/run may build one at the same time, so it appears whole or not at all.
 out/orrery-%:

@@ -20,7 +20,6 @@ type Ports struct {
 	Replica  Replica // servers only; nil: the server does not compare its state
 	Diverged uint64  // as last passed to Replica.SetDiverged, by any incarnation
 
-	Disk       store.Disk
 	Supervisor Supervisor
 	Membership Membership
 	Sources    Sources // nil: the member watches nothing
@@ -42,7 +41,7 @@ func (p Ports) Actors() []Named {
 	p.Executor.Tags = p.Roster.Member.Tags
 	everywhere := []Named{
 		{GatewayName, func(env Env) Actor { return NewGateway(env, p.Server, p.Log) }},
-		{ExecutorName, func(env Env) Actor { return NewExecutor(env, p.Disk, p.Supervisor, p.Executor) }},
+		{ExecutorName, func(env Env) Actor { return NewExecutor(env, p.Supervisor, p.Executor) }},
 		{RosterName, func(env Env) Actor { return NewRoster(env, p.Membership, p.Roster) }},
 	}
 	if p.Sources != nil {

@@ -201,14 +201,3 @@ func TestEachBookingMakesOneExecution(t *testing.T) {
 		noticed(t, func(draw func(int) int) error { return bookRun(draw, 200, knob) })
 	}
 }
-
-func TestCopiesOfABookingShareOneWaitForTheVersion(t *testing.T) {
-	c := newServerHarness(seeded(1))
-	defer c.state.Close()
-	c.must(putJob(shell("a", "@manually")))
-	c.ask("m2", bookAt("k", "2 12:00"))
-	c.settle(requestDeadline - time.Second)
-	if open := len(c.actors[Address{Member: "m1", Actor: GatewayName}].Actor.(*Gateway).open); open != 1 {
-		t.Errorf("the leader has %d copies of the request open", open)
-	}
-}

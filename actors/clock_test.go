@@ -86,7 +86,7 @@ func TestAGrantCarriesTheTime(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			env := newFakeEnv("m1")
 			x := NewExecutor(
-				env, nil, newFakeSupervisor(func() time.Duration { return env.Uptime }), ExecutorBoot{Server: true},
+				env, newFakeSupervisor(func() time.Duration { return env.Uptime }), ExecutorBoot{Server: true},
 			)
 			env.Actor = x
 			grant := func(took time.Duration, at time.Time, set uint64) {

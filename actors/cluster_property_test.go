@@ -148,7 +148,7 @@ func (f *clusterHarness) birth(name string, knobs []string) {
 	m.Incarnation++
 	m.heard = 0
 	f.spawn(name, ExecutorName, m.Incarnation, knobs, func(env Env) Actor {
-		m.x = NewExecutor(env, nil, m.sup, ExecutorBoot{Processes: m.sup.found(), Slots: 3})
+		m.x = NewExecutor(env, m.sup, ExecutorBoot{Processes: m.sup.found(), Slots: 3})
 		return m.x
 	})
 	for _, s := range f.servers {
@@ -649,7 +649,7 @@ func (f *clusterHarness) quiet() bool { return f.unrest() == "" }
 func (f *clusterHarness) unrest() string {
 	s := f.servers[f.log.leader]
 	for _, x := range executionsOf(s) {
-		if x.GetOutcome() == uint32(execution.OutcomeNone) {
+		if x.GetOutcome() == uint32(execution.OutcomeNone) && x.GetHeld() == "" { // the pause holds what has not started
 			return fmt.Sprintf("execution %v is open", x)
 		}
 	}

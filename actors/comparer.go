@@ -161,7 +161,7 @@ func (c *Comparer) Receive(msg any) {
 	case HashRead:
 		if m.Asked == nil {
 			c.ask(m)
-		} else if m.Known && (m.Asked.GetKnowsCopies() || !c.isCopy()) { // an older release would count a copy
+		} else if m.Known {
 			c.env.Send(Address{Member: m.Asked.GetMember(), Actor: ComparerName}, c.hashKnown(m.Asked.GetRound(), m))
 		}
 	case *orrerypb.AskHash:
@@ -208,15 +208,14 @@ func (c *Comparer) wake(ref uint64) {
 	}
 }
 
-// ask begins a round. Older releases do not know the question, so it waits for the state's version;
-// a server that has diverged has seen that version before. After a restart, such a server first
-// replays its log up to the difference: an earlier state might agree.
+// ask begins a round. After a restart, a server that has diverged first replays its log up to the difference: an earlier
+// state might agree.
 func (c *Comparer) ask(own HashRead) {
 	if own.Idle {
 		c.log.TransferLeadership() // the Store's own transfer had no effect
 	}
 	voters := c.log.Servers()
-	if len(voters) == 0 || own.Index < c.diverged || (!own.Compares && c.diverged == 0) {
+	if len(voters) == 0 || own.Index < c.diverged {
 		c.wait(compareSoon)
 		return
 	}
@@ -231,7 +230,7 @@ func (c *Comparer) ask(own HashRead) {
 			c.env.Send(
 				Address{Member: name, Actor: ComparerName},
 				&orrerypb.AskHash{
-					Member: c.env.Self(), Round: c.ref, Index: own.Index, Term: own.Term, KnowsCopies: true,
+					Member: c.env.Self(), Round: c.ref, Index: own.Index, Term: own.Term,
 				},
 			)
 		}

@@ -45,7 +45,7 @@ func (c *comparerHarness) Rebuild(from string)      { c.rebuilds = append(c.rebu
 func newComparerHarness(voters string, diverged uint64) *comparerHarness {
 	c := &comparerHarness{
 		Env: newFakeEnv("m1"), log: &votersLog{voters: strings.Fields(voters)}, diverged: diverged,
-		own: HashRead{Index: 50, Term: 2, Hash: 'a', Known: true, Compares: true, Leader: "m2"},
+		own: HashRead{Index: 50, Term: 2, Hash: 'a', Known: true, Leader: "m2"},
 	}
 	c.Actor = NewComparer(c.Env, c.log, c, diverged)
 	c.Give(Start{})
@@ -186,32 +186,15 @@ func TestARebuiltStateIsUsedWhileAServerIsDown(t *testing.T) {
 	}
 }
 
-// Release 1.1.0 counts every answer.
-func TestACopyAnswersOnlyThoseWhoKnowCopies(t *testing.T) {
+func TestACopySaysThatItIsOne(t *testing.T) {
 	c := newComparerHarness("m1 m2 m3", 0)
-	today := c.ask()[0].Msg.(*orrerypb.AskHash)
-	former := &orrerypb.AskHash{Member: "m2"}
-	answers := func(asked *orrerypb.AskHash) []actortest.Message {
+	asked := c.ask()[0].Msg.(*orrerypb.AskHash)
+	for _, copied := range []uint64{0, 40} {
+		c.copied = copied
 		c.Give(HashRead{Asked: asked, Known: true})
-		return c.Taken()
-	}
-	if sent := answers(former); len(sent) != 1 {
-		t.Errorf("a state that is no copy sent %v", sent)
-	}
-	c.copied = 40
-	if sent := answers(former); sent != nil {
-		t.Errorf("a copy sent %v to an older release", sent)
-	}
-	if sent := answers(today); len(sent) != 1 || !sent[0].Msg.(*orrerypb.HashKnown).GetCopy() {
-		t.Errorf("a copy sent %v", sent)
-	}
-}
-
-func TestOlderServersAreNotAsked(t *testing.T) {
-	c := newComparerHarness("m1 m2 m3", 0)
-	c.own.Compares = false
-	if asked := c.ask(); asked != nil {
-		t.Errorf("it sent %v", asked)
+		if sent := c.Taken(); len(sent) != 1 || sent[0].Msg.(*orrerypb.HashKnown).GetCopy() != (copied > 0) {
+			t.Errorf("after a copy of entry %d, it sent %v", copied, sent)
+		}
 	}
 }
 

@@ -60,27 +60,22 @@ type Offer struct{ Executors []string }
 
 // ExecutorBoot is the initial information for an Executor.
 type ExecutorBoot struct {
-	Records   map[string][]byte // ignored: the first release's on-disk records
-	Processes []ProcessFound    // from its supervisor
-	Former    []uint64          // earlier incarnations for which Processes lists every started, unforgotten process
+	Processes []ProcessFound // from its supervisor
+	Former    []uint64       // earlier incarnations for which Processes lists every started, unforgotten process
 
 	// The latest incarnations that ran with its data, and this one; nil: it vouches for all.
 	Lineage []uint64
 
-	Slots        int      // concurrent attempts; 0: no limit
-	Executors    []string // offered until an Offer; nil: all
-	Server       bool
-	ApplyVersion uint32 // the newest version of Apply that a server supports
-	Drains       bool   // start as after a Drain
-	Start        string // the machine's boot id, unique per boot; "": unknown
+	Slots     int      // concurrent attempts; 0: no limit
+	Executors []string // offered until an Offer; nil: all
+	Server    bool
+	Drains    bool   // start as after a Drain
+	Start     string // the machine's boot id, unique per boot; "": unknown
 
 	Resources map[string]int64 // that the member has, besides slots
-	NoParams  bool             // it behaves like a release without parameters and watches
-	NoOffers  bool             // it behaves like a release that answers no offers, and knows no items
 	Watcher   bool             // the member has a Watcher
 
-	DenseCalls    bool // Slots is the default: a slot holds 128 calls instead of 32, and no job can keep others out
-	PreparesCalls bool // the host handles CallsExpected
+	DenseCalls bool // Slots is the default: a slot holds 128 calls instead of 32, and no job can keep others out
 
 	RunAs  string            // the users that it runs jobs as, comma-separated; "": the agent's
 	OnlySu string            // see [placement.Candidate]
@@ -176,8 +171,8 @@ const (
 	acked                // its result is in the state
 )
 
-// NewExecutor returns the Executor of a member. It uses no disk.
-func NewExecutor(env Env, _ store.Disk, sup Supervisor, boot ExecutorBoot) *Executor {
+// NewExecutor returns the Executor of a member.
+func NewExecutor(env Env, sup Supervisor, boot ExecutorBoot) *Executor {
 	return &Executor{
 		env: env, sup: sup, boot: boot,
 		every:    job.ClusterConfig{}.WithDefaults().HeartbeatEvery,
@@ -370,26 +365,21 @@ func (x *Executor) heartbeat() {
 		Server:        x.boot.Server,
 		Slots:         uint32(x.boot.Slots),
 		Executors:     x.boot.Executors,
-		ApplyVersion:  x.boot.ApplyVersion,
+		ApplyVersion:  store.Version,
 		Boot:          x.boot.Start,
 		TimeNs:        wire.Nanos(x.clock.At(x.env.Boot())),
 		ClockSet:      x.clockSet,
 		Resources:     x.boot.Resources,
-		KnowsParams:   !x.boot.NoParams,
 		Watching:      x.watching,
 		WatchProblems: x.problems,
 		RunAs:         x.boot.RunAs,
 		OnlySu:        x.boot.OnlySu,
-		AcceptsOffers: !x.boot.NoOffers,
-		KnowsItems:    !x.boot.NoOffers,
 		Lags:          x.lag.lags,
 		Trouble:       string(x.health.Trouble),
 		NoPods:        x.meter.LacksKubernetes(),
-		PreparesCalls: x.boot.PreparesCalls,
 		DenseCalls:    x.boot.DenseCalls,
-	}
-	if h.KnowsParams && h.KnowsItems { // older leaders read only these two
-		h.Features = uint64(placement.FeaturesOf(placement.ThisRelease))
+
+		FormerExecutors: actor.NoExecutor,
 	}
 	if x.draining {
 		h.Executors = actor.NoExecutor
@@ -433,7 +423,7 @@ func (x *Executor) granted(m *orrerypb.HeartbeatGranted) {
 	x.updateLease()
 	x.adoptTime(m)
 	x.advanceFloor(execution.Fence(m.GetFenceFloor()))
-	if m.GetScoped() != x.boot.Scoped {
+	if m.GetScoped() != x.boot.Scoped && !m.GetConverting() {
 		x.boot.Scoped = m.GetScoped()
 		x.env.Emit(ScopesChanged{x.boot.Scoped})
 	}

@@ -7,7 +7,6 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/job"
-	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -89,14 +88,12 @@ func (x *Executor) offers(executor string) bool {
 }
 
 func (x *Executor) costOf(h *held) int {
-	executor := h.run.GetExecutor()
-	pods := executor == option.ExecutorKubernetes && !job.HasKubernetesPlugin(x.boot.Executors)
-	return actor.ChargedCost(job.CostOf(executor, pods), x.boot.DenseCalls)
+	return actor.ChargedCost(job.CostOf(h.run.GetExecutor()), x.boot.DenseCalls)
 }
 
 // admits reports whether a scope lets its jobs run on this member.
 func (x *Executor) admits(c *orrerypb.Confinement) bool {
-	return x.boot.NoParams || wire.ToConfinement(c).Admits(placement.Candidate{Tags: x.boot.Tags, RunAs: x.boot.RunAs})
+	return wire.ToConfinement(c).Admits(placement.Candidate{Tags: x.boot.Tags, RunAs: x.boot.RunAs})
 }
 
 // expectCalls passes on the calls of a burst that this member would accept.
@@ -273,7 +270,6 @@ func (x *Executor) recover() {
 		}
 		x.attempts[execution.Fence(p.Run.GetAttempt().GetFence())] = h
 	}
-	x.boot.Records = nil
 	x.boot.Processes = nil
 }
 

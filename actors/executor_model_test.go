@@ -68,7 +68,7 @@ func newPost(draw func(int) int, knobs ...string) *post {
 }
 
 func (p *post) birth() {
-	p.x = NewExecutor(p.env, nil, p.sup, ExecutorBoot{Processes: p.sup.found(), Slots: 3})
+	p.x = NewExecutor(p.env, p.sup, ExecutorBoot{Processes: p.sup.found(), Slots: 3})
 	p.env.Actor = p.x
 	p.env.Give(Start{})
 }

@@ -35,7 +35,7 @@ func newExecutorHarness(t *testing.T) *executorHarness {
 
 // start starts an agent.
 func (b *executorHarness) start(boot ExecutorBoot) {
-	b.x = NewExecutor(b.Env, nil, b.sup, boot)
+	b.x = NewExecutor(b.Env, b.sup, boot)
 	b.Actor = b.x
 	b.Give(Start{})
 }

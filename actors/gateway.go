@@ -148,8 +148,6 @@ func (g *Gateway) Receive(msg any) {
 		g.readDone(m)
 	case JobRead:
 		g.jobRead(m)
-	case VersionRead:
-		g.versionRead(m)
 	case Proposed:
 		g.proposed(m)
 	case store.Verified:

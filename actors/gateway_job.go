@@ -6,9 +6,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/codec"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/pause"
@@ -44,7 +42,6 @@ func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob,
 	if err := CheckLimits(secrets, tally); err != nil {
 		return nil, err
 	}
-	written := e.withRules(&j, request.GetJob())
 	e.ran = wire.Time(max(tally.GetLastSuccessNs(), tally.GetLastErrorNs()))
 	settled := e.settle()
 	kept := e.keptDue(j, settled)
@@ -58,7 +55,7 @@ func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob,
 		settled = e.settleBefore(settled, kept)
 	}
 	return &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
-		Job: written, CheckVersion: e.checkVersion(request.GetCheckVersion()), Base: e.Base(),
+		Job: request.GetJob(), CheckVersion: e.checkVersion(request.GetCheckVersion()), Base: e.Base(),
 		Settle: e.encodeOwing(settled, e.dateOf(j, next)),
 		NextNs: wire.Nanos(next), Tally: tally, Secrets: secrets, Skip: e.movedSkip(j),
 		KeepsDue: keepsDue, WhilePaused: keepsDue && e.Paused,
@@ -81,7 +78,7 @@ func (e jobEdit) encode(d schedule.Decision) *orrerypb.Decision {
 		return nil
 	}
 	encoded := decisionOrNil(d, e.Schedule)
-	if encoded == nil && feature.Has(e.Version, feature.Steps) && e.steppedBack() {
+	if encoded == nil && e.steppedBack() {
 		return &orrerypb.Decision{NextNs: e.State.GetNextNs()}
 	}
 	return encoded
@@ -91,7 +88,7 @@ func (e jobEdit) encode(d schedule.Decision) *orrerypb.Decision {
 // would have run at its end, their dates stay owed. The exception is next, the date of the job's next due time, or 0.
 func (e jobEdit) encodeOwing(d schedule.Decision, next schedule.Date) *orrerypb.Decision {
 	encoded := e.encode(d)
-	if d.Skipped.Pause == "" || !feature.Has(e.Version, feature.Work) {
+	if d.Skipped.Pause == "" {
 		return encoded
 	}
 	times, head := e.timeline()
@@ -116,51 +113,6 @@ func (e jobEdit) steppedBack() bool {
 	latest := wire.Time(max(e.State.GetLastDecidedNs(), e.Definition.Record.GetCreatedNs()))
 	latest = later(latest, e.Catalog.LastEdit(e.Definition))
 	return latest.Sub(e.at) > e.Config.MisfireAfter || decidedEarly(e.State, e.at)
-}
-
-// withDroppedKeys repairs a request that came through a client or member of an older release, which drops the job keys
-// that it does not know, such as rules and approval. The result is a copy with those keys taken from the stored job.
-// Any other request is returned unchanged.
-func (e jobEdit) withDroppedKeys(request *orrerypb.PutJobRequest, author *orrerypb.Author) *orrerypb.PutJobRequest {
-	knowsAll := request.GetKnowsRules() && request.GetKnowsVersion9()
-	if knowsAll || author.GetMember() == "" || e.Definition == nil || request.GetJob() == nil {
-		return request
-	}
-	stored := wire.ToJob(e.Definition.Record.GetJob())
-	j := job.WithVersion9Keys(wire.ToJob(request.Job), stored)
-	if !request.KnowsRules {
-		j = job.WithNewerKeys(j, stored)
-		j.Rules = cmp.Or(j.Rules, stored.Rules)
-	}
-	request = codec.Clone(request)
-	request.Job = wire.FromJob(j)
-	return request
-}
-
-// withRules gives a job the rules that it will have, and the months that stay under those of the stored one. It returns
-// the job to store: sent, which is the same job, with those months.
-func (e jobEdit) withRules(j *job.Job, sent *orrerypb.Job) *orrerypb.Job {
-	if j.Rules == 0 && !feature.Has(e.Version, feature.Of(uint32(schedule.CurrentRules))) {
-		// The state gives it its own.
-		j.Rules = max(schedule.Rules(e.Version), schedule.Rules6)
-	}
-	switch {
-	case !feature.Has(e.Version, feature.Rules), !job.CountsWorkingDates(*j):
-		j.Former = schedule.FormerRules{}
-	case e.Definition != nil: // only for an edit: a new job keeps the former_rules that its file gives
-		replaced := e.Job
-		times, _ := e.timeline()
-		replaced.Former = schedule.FormerRulesOf(times)
-		j.Former = job.Replacing(*j, replaced, e.Config, e.at)
-	}
-	rules, until := uint32(j.Former.Rules), int32(j.Former.Until)
-	if sent.GetFormerRules() == rules && sent.GetFormerUntil() == until {
-		return sent
-	}
-	stored := codec.Clone(sent)
-	stored.FormerRules = rules
-	stored.FormerUntil = until
-	return stored
 }
 
 // delete returns the command that deletes the job.
@@ -224,8 +176,6 @@ func (e jobEdit) run(request *orrerypb.RunRequest) (command *orrerypb.Command_Tr
 	case e.Definition == nil: // Apply reports what happened to the job
 	case date == 0:
 		date, err = e.Job.DateAt(e.Config, e.at), store.CheckValues(e.Definition, request.GetValues())
-	case !feature.Has(e.Version, feature.Dates):
-		err = check.Errorf(check.Conflict, "a run for a date is possible once all servers run this release")
 	default:
 		_, err = schedule.ParseDate(date.String())
 		err = cmp.Or(err, store.CheckValues(e.Definition, request.GetValues()))
@@ -235,7 +185,7 @@ func (e jobEdit) run(request *orrerypb.RunRequest) (command *orrerypb.Command_Tr
 	manual.Unknown = e.Definition == nil
 	if !manual.Unknown {
 		manual.Values = request.GetValues()
-		manual.OwnDate = feature.Has(e.Version, feature.Owed) && date != e.Job.DateAt(e.Config, e.at)
+		manual.OwnDate = date != e.Job.DateAt(e.Config, e.at)
 	}
 	return command, err
 }
@@ -341,12 +291,12 @@ func (e jobEdit) decided(settled schedule.Decision) time.Time {
 // that are ahead because of a ping or a step back. Apply passes over those that have fired.
 func (e jobEdit) firstDue(s *schedule.Schedule, settled schedule.Decision) time.Time {
 	s = s.Reaching(e.at)
-	if decidedEarly(e.State, e.at) && feature.Has(e.Version, feature.Steps) {
+	if decidedEarly(e.State, e.at) {
 		return s.Next(e.at)
 	}
 	decided := e.decided(settled)
 	claimed := schedule.Claimed(e.State.GetLastDecidedNs(), e.State.GetPingNs(), wire.Nanos(e.at))
-	if claimed && feature.Has(e.Version, feature.Claims) {
+	if claimed {
 		if first := s.Next(e.at); first.Before(decided) {
 			return first
 		}
@@ -411,8 +361,7 @@ func (e jobEdit) checkVersion(asked uint64) uint64 {
 	return asked
 }
 
-// clear returns the command that clears the job's history. It only needs the name; the job is
-// read to learn the state's version.
+// clear returns the command that clears the job's history.
 func (e jobEdit) clear(request *orrerypb.ClearHistoryRequest) *orrerypb.Command_ClearHistory {
 	return &orrerypb.Command_ClearHistory{ClearHistory: &orrerypb.ClearHistory{Job: request.GetName()}}
 }

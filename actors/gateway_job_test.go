@@ -66,7 +66,7 @@ func TestAnUnchangedScheduleKeepsItsNext(t *testing.T) {
 		"changed, and decided further by a clock that was ahead": {
 			editOf(every("7m"), &orrerypb.JobState{NextNs: after(2 * time.Hour), LastDecidedNs: after(time.Hour)}),
 			every("50m"),
-			after(90 * time.Minute),
+			after(40 * time.Minute), // the state passes over what has fired
 		},
 		"disabled by it": {
 			editOf(every("7m"), &orrerypb.JobState{NextNs: after(90 * time.Second)}), disabled(every("7m")), 0,
@@ -477,16 +477,14 @@ func TestAManualRunHasADate(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		request *orrerypb.Request
-		version uint32
 		date    schedule.Date
 		code    check.Code
 	}{
 		"the day before today in the job's zone": {
-			runJob("a"), store.Version, schedule.DateOf(actortest.Epoch.Add(14*time.Hour), time.UTC) - 1, "",
+			runJob("a"), schedule.DateOf(actortest.Epoch.Add(14*time.Hour), time.UTC) - 1, "",
 		},
-		"the given one":         {runFor(march), store.Version, march, ""},
-		"which must be one":     {runFor(1), store.Version, 0, check.Invalid},
-		"and needs all servers": {runFor(march), 5, 0, check.Conflict},
+		"the given one":     {runFor(march), march, ""},
+		"which must be one": {runFor(1), 0, check.Invalid},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env, _ := newLeadingGateway()
@@ -495,7 +493,6 @@ func TestAManualRunHasADate(t *testing.T) {
 				Ref:        asked[ReadJob](t, env).Ref,
 				Definition: def,
 				State:      &orrerypb.JobState{},
-				Version:    test.version,
 			})
 			if test.code != "" {
 				if a := answered(t, env).GetAnswer(); check.Code(a.GetCode()) != test.code {
@@ -546,26 +543,10 @@ func clearHistory(job string) *orrerypb.Request {
 	}
 }
 
-// raised answers a ReadJob from a state that was raised to a version.
-func raised(read ReadJob, version uint32) JobRead {
-	answer := jobOf(read, 1)
-	answer.Version = version
-	return answer
-}
-
-// Until the version is raised, the request is refused and nothing is proposed. Afterwards the same
-// request succeeds.
-func TestClearHistoryWaitsForTheVersion(t *testing.T) {
+func TestClearHistoryIsProposed(t *testing.T) {
 	env, _ := newLeadingGateway()
 	env.Give(ask(1, clearHistory("a")))
-	env.Give(raised(asked[ReadJob](t, env), 1))
-	r := answered(t, env)
-	if codeOf(r) != check.Conflict ||
-		!strings.Contains(r.GetAnswer().GetText(), "needs version 2 of apply and the cluster is at 1") {
-		t.Fatalf("answered %v", r)
-	}
-	env.Give(ask(2, clearHistory("a")))
-	env.Give(raised(asked[ReadJob](t, env), 2))
+	env.Give(jobOf(asked[ReadJob](t, env), 1))
 	p := asked[Propose](t, env)
 	if p.Command.GetClearHistory().GetJob() != "a" || p.Command.GetRequestId() != "r1" ||
 		p.Command.GetAtNs() != actortest.Epoch.UnixNano() || p.Command.GetIssuedNs() != actortest.Epoch.UnixNano() {
@@ -574,41 +555,6 @@ func TestClearHistoryWaitsForTheVersion(t *testing.T) {
 	env.Give(Proposed{Ref: p.Ref, Fate: FateApplied, Answer: &orrerypb.Answer{Uid: 4, Changed: true}})
 	if r := answered(t, env); codeOf(r) != "" || r.GetAnswer().GetUid() != 4 {
 		t.Fatalf("answered %v", r)
-	}
-}
-
-// TestAClearThatTheGatewayDoesNotHoldBack is the rule broken on purpose.
-func TestAClearThatTheGatewayDoesNotHoldBack(t *testing.T) {
-	env, _ := newLeadingGateway()
-	env.Knobs[KnobApplyNewEarly] = true
-	env.Give(ask(1, clearHistory("a")))
-	env.Give(raised(asked[ReadJob](t, env), 1))
-	if p := asked[Propose](t, env); store.NeedsVersion(p.Command) != 2 {
-		t.Fatalf("proposed %v", p.Command)
-	}
-}
-
-// An entry needs exactly the version that its commands need: a server of an earlier release stops at
-// an entry that it cannot apply, and at no other.
-func TestAnEntryNeedsTheVersionOfItsCommands(t *testing.T) {
-	env, log := newTestProposer()
-	env.Give(LeadershipGained{Term: 1})
-	clearing := propose(1, 2)
-	clearing.Command = &orrerypb.Command{
-		Body: &orrerypb.Command_ClearHistory{ClearHistory: &orrerypb.ClearHistory{Job: "a"}},
-	}
-	env.Give(propose(1, 1), clearing, propose(1, 3), propose(1, 4))
-	var needs []uint32
-	for _, p := range log.proposed {
-		needs = append(needs, p.entry.GetNeedsVersion())
-	}
-	if len(needs) != 4 || needs[0] != 1 || needs[1] != 2 || needs[2] != 1 || needs[3] != 1 {
-		t.Fatalf("the entries need %v", needs)
-	}
-	env.Give(propose(1, 5), clearing, propose(1, 6)) // too many are in flight, so they share an entry
-	env.Give(Applied{Seq: 1, Answers: answersFor(log.proposed[0].entry)})
-	if e := log.proposed[4].entry; len(e.GetCommands()) != 3 || e.GetNeedsVersion() != 2 {
-		t.Fatalf("%d commands, the entry needs %d", len(e.GetCommands()), e.GetNeedsVersion())
 	}
 }
 
@@ -673,34 +619,11 @@ func TestADueTimeThatRanElsewhereIsNotDue(t *testing.T) {
 	}
 }
 
-// A new cluster raises its version within a moment; one that is being upgraded explains the refusal.
-func TestCountersWaitForAStateThatCanHoldThem(t *testing.T) {
+func TestANewJobBringsItsCounters(t *testing.T) {
 	env, _ := newLeadingGateway()
 	env.Give(ask(1, counted(shell("a", "@manually"), &orrerypb.Tally{Successes: 1})))
-	env.Give(JobRead{Ref: asked[ReadJob](t, env).Ref, Version: 2})
-	if sent := env.Taken(); len(sent) != 0 {
-		t.Fatalf("sent without a pause: %v", sent)
-	}
-	env.Pass(retryRefusedAfter)
-	env.Give(JobRead{Ref: asked[ReadJob](t, env).Ref, Version: 3})
+	env.Give(JobRead{Ref: asked[ReadJob](t, env).Ref})
 	if p := asked[Propose](t, env); p.Command.GetPutJob().GetTally().GetSuccesses() != 1 {
 		t.Fatalf("proposed %v", p.Command)
 	}
-	t.Run("in vain", func(t *testing.T) {
-		env, _ := newLeadingGateway()
-		env.Give(ask(1, counted(shell("a", "@manually"), &orrerypb.Tally{Successes: 1})))
-		var answers []Answered
-		for range requestDeadline / retryRefusedAfter {
-			sent := env.Taken()
-			answers = append(answers, actortest.OfType[Answered](sent)...)
-			for _, read := range actortest.OfType[ReadJob](sent) {
-				env.Give(JobRead{Ref: read.Ref, Version: 2})
-			}
-			env.Pass(retryRefusedAfter)
-		}
-		answers = append(answers, actortest.OfType[Answered](env.Taken())...)
-		if len(answers) != 1 || codeOf(answers[0].Response) != check.Unavailable {
-			t.Fatalf("answered %v", answers)
-		}
-	})
 }

@@ -67,21 +67,17 @@ func (g *Gateway) listRead(r *clientRequest, m JobRead) {
 		}
 		command, err = list.backfill(backfill, at)
 	} else {
-		command, err = list.command(r.body.GetWriteJobs(), r.body.GetAuthor(), func(read JobRead) jobEdit {
+		command, err = list.command(r.body.GetWriteJobs(), func(read JobRead) jobEdit {
 			return g.edit(read, at)
 		})
-	}
-	if err == nil {
-		if g.waitsForVersion(r, command, m.Version) || g.waitsForSettings(r) {
-			return
-		}
-		err = g.checkRaised(command, m.Version)
 	}
 	if err != nil {
 		g.refuse(r, m, err)
 		return
 	}
-	g.propose(r, command, at)
+	if !g.waitsForSettings(r) {
+		g.propose(r, command, at)
+	}
 }
 
 func (l *pendingList) backfill(request *orrerypb.StartBackfillRequest, at time.Time) (*orrerypb.Command, error) {
@@ -96,13 +92,10 @@ func (l *pendingList) backfill(request *orrerypb.StartBackfillRequest, at time.T
 	}, err
 }
 
-func (l *pendingList) command(
-	request *orrerypb.WriteJobsRequest, author *orrerypb.Author, edit func(JobRead) jobEdit,
-) (*orrerypb.Command, error) {
+func (l *pendingList) command(request *orrerypb.WriteJobsRequest, edit func(JobRead) jobEdit) (*orrerypb.Command, error) {
 	list := &orrerypb.WriteJobs{Memo: request.GetMemo()}
 	for i, put := range request.GetPuts() {
-		e := edit(l.reads[i])
-		command, err := e.put(e.withDroppedKeys(put, author))
+		command, err := edit(l.reads[i]).put(put)
 		if err != nil {
 			return nil, check.Errorf(check.CodeOf(err), "job %s: %v", put.GetJob().GetName(), err)
 		}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/pause"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
@@ -87,7 +86,7 @@ func (e jobEdit) keptDue(j job.Job, settled schedule.Decision) time.Time {
 		return time.Time{}
 	}
 	_, heldBy := e.decide()
-	if heldBy == "" && !(e.Paused && feature.Has(e.Version, feature.PausedEdits)) {
+	if heldBy == "" && !e.Paused {
 		return time.Time{}
 	}
 	return e.firstSharedDue(j)
@@ -116,9 +115,6 @@ func (e jobEdit) firstSharedDue(j job.Job) time.Time {
 	former, due := e.timeline()
 	if e.Job.SameSchedule(same) {
 		return due
-	}
-	if !feature.Has(e.Version, feature.PausedEdits) {
-		return time.Time{}
 	}
 	next := e.timelineAs(j, due)
 	switch {

@@ -16,9 +16,7 @@ import (
 // serving those first would be wasted.
 type writeQueues map[string][]*clientRequest
 
-// contended returns the job for which a write competes with others. Bookings and named definitions do not
-// compete, but may wait for the state's version. Each such request gets a queue of its own, so that only
-// one of its copies waits.
+// contended returns the job for which a write competes with others.
 func contended(r *orrerypb.Request) (job string, yes bool) {
 	switch b := r.GetBody().(type) {
 	case *orrerypb.Request_PutJob:
@@ -29,8 +27,6 @@ func contended(r *orrerypb.Request) (job string, yes bool) {
 		return b.RenameJob.GetName(), true
 	case *orrerypb.Request_Toggle:
 		return b.Toggle.GetName(), true
-	case *orrerypb.Request_Book, *orrerypb.Request_WriteNamed:
-		return "/" + r.GetRequestId(), true // no job has such a name
 	}
 	return "", false
 }

@@ -12,12 +12,10 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 const (
@@ -63,16 +61,12 @@ func (g *Gateway) beginWrite(r *clientRequest) {
 		})
 		return
 	}
-	if versionWanted(r.body) {
-		r.write.ref = g.newRef(r)
-		g.env.Send(Address{Actor: StoreName}, ReadVersion{ReplyTo: GatewayName, Ref: r.write.ref})
-		return
-	}
-	command := &orrerypb.Command{}
 	switch b := r.body.GetBody().(type) {
 	case *orrerypb.Request_WriteJobs:
-		g.beginList(r, namesIn(b.WriteJobs))
-		return
+		if names := namesIn(b.WriteJobs); len(names) > 0 {
+			g.beginList(r, names)
+			return
+		}
 	case *orrerypb.Request_StartBackfill:
 		if n := len(b.StartBackfill.GetNames()); n == 0 || n > schedule.MaxFires {
 			g.finish(r, refusalOf(check.Invalidf("backfill of %d jobs: expected 1 to %d", n, schedule.MaxFires)))
@@ -80,18 +74,11 @@ func (g *Gateway) beginWrite(r *clientRequest) {
 		}
 		g.beginList(r, b.StartBackfill.GetNames())
 		return
-	case *orrerypb.Request_Cancel:
-		command.Body = &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{
-			Execution: b.Cancel.GetExecution(), Reason: string(execution.ReasonUser),
-		}}
-	case *orrerypb.Request_Pause:
-		command.Body = setPaused(b.Pause.GetPaused(), false)
-	case *orrerypb.Request_Config:
-		if err := checkConfig(wire.ToConfig(b.Config.GetConfig())); err != nil {
-			g.finish(r, refusalOf(err))
-			return
-		}
-		command.Body = &orrerypb.Command_SetClusterConfig{SetClusterConfig: b.Config}
+	}
+	command, err := g.commandOf(r.body)
+	if err != nil {
+		g.finish(r, refusalOf(err))
+		return
 	}
 	g.propose(r, command, g.clock.Now())
 }
@@ -156,7 +143,7 @@ func (g *Gateway) jobRead(m JobRead) {
 	var err error
 	switch b := r.body.GetBody().(type) {
 	case *orrerypb.Request_PutJob:
-		command.Body, err = edit.put(edit.withDroppedKeys(b.PutJob, r.body.GetAuthor()))
+		command.Body, err = edit.put(b.PutJob)
 		if b.PutJob.GetRunOnCreate() {
 			r.write.date = wire.ToJob(b.PutJob.GetJob()).DateAt(m.Config, edit.at)
 		}
@@ -167,35 +154,31 @@ func (g *Gateway) jobRead(m JobRead) {
 	case *orrerypb.Request_RunItems:
 		command.Body, err = edit.run(b.RunItems)
 		command.GetTrigger().GetManual().Items = b.RunItems.GetItems()
-		err = cmp.Or(checkChosen(b.RunItems.GetItems()), g.checkRaised(command, m.Version), err)
+		err = cmp.Or(checkChosen(b.RunItems.GetItems()), err)
 	case *orrerypb.Request_DeleteJob:
 		command.Body = edit.delete(b.DeleteJob)
 	case *orrerypb.Request_RenameJob:
 		command.Body, err = edit.rename(b.RenameJob)
-		err = cmp.Or(err, g.checkRaised(command, m.Version))
 	case *orrerypb.Request_Toggle:
 		command.Body, err = edit.toggle(b.Toggle)
 	case *orrerypb.Request_Backfill:
 		command.Body, err = edit.backfill(b.Backfill)
 	case *orrerypb.Request_RerunEarly:
 		command.Body, err = edit.rerunEarly(b.RerunEarly)
-		err = cmp.Or(err, g.checkRaised(command, m.Version))
 	case *orrerypb.Request_Book:
 		command.Body, err = edit.book(r.body, g.env)
 	case *orrerypb.Request_Ping:
 		command.Body, err = edit.ping(b.Ping)
-		err = cmp.Or(err, g.checkRaised(command, m.Version))
 	case *orrerypb.Request_WriteNamed:
 		command.Body, err = writeNamed(b.WriteNamed, m.Config)
 	case *orrerypb.Request_ClearHistory:
 		command.Body = edit.clear(b.ClearHistory)
-		err = g.checkRaised(command, m.Version)
 	}
 	if err != nil {
 		g.refuse(r, m, err)
 		return
 	}
-	if g.waitsForVersion(r, command, m.Version) || g.waitsForSettings(r) {
+	if g.waitsForSettings(r) {
 		return
 	}
 	if command.GetTrigger().GetManual() != nil && g.edits.changeDate(edit) {
@@ -355,80 +338,38 @@ func refusalOf(err error) *orrerypb.Response {
 	return &orrerypb.Response{Answer: refusal(check.CodeOf(err), "%s", err)}
 }
 
-// versionWanted reports whether a write depends on the state's version rather than on a job:
-// some server may not know the command yet, and would have to stop.
-func versionWanted(r *orrerypb.Request) bool {
-	switch b := r.GetBody().(type) {
-	case *orrerypb.Request_Pause:
-		return b.Pause.GetWrites()
-	case *orrerypb.Request_WriteJobs:
-		return len(b.WriteJobs.GetPuts())+len(b.WriteJobs.GetDeletes()) == 0 // only to remember its memo
-	case *orrerypb.Request_PutSecret,
-		*orrerypb.Request_RemoveSecret,
-		*orrerypb.Request_CancelBackfill,
-		*orrerypb.Request_CancelBooking,
-		*orrerypb.Request_SettleHeld,
-		*orrerypb.Request_Learn,
-		*orrerypb.Request_RecordTold,
-		*orrerypb.Request_SetArchive,
-		*orrerypb.Request_FlushArchive,
-		*orrerypb.Request_WriteWorker,
-		*orrerypb.Request_HoldForTest,
-		*orrerypb.Request_Detach,
-		*orrerypb.Request_Repair,
-		*orrerypb.Request_RepairItems,
-		*orrerypb.Request_CancelItems,
-		*orrerypb.Request_Approve,
-		*orrerypb.Request_Release,
-		*orrerypb.Request_Acknowledge,
-		*orrerypb.Request_Dismiss,
-		*orrerypb.Request_Stuck,
-		*orrerypb.Request_CountCalls,
-		*orrerypb.Request_AcknowledgeProblem,
-		*orrerypb.Request_Note,
-		*orrerypb.Request_WriteToken:
-		return true
-	}
-	return false
-}
-
-// versionRead computes the command for a write that depends on the state's version.
-func (g *Gateway) versionRead(m VersionRead) {
-	r := g.writeFor(m.Ref)
-	if r == nil {
-		return
-	}
-	command := &orrerypb.Command{}
-	var err error
-	switch b := r.body.GetBody().(type) {
-	case *orrerypb.Request_Pause:
-		known := feature.Has(m.Version, feature.PauseWrites)
-		command.Body = &orrerypb.Command_SetPaused{SetPaused: &orrerypb.SetPaused{
-			Paused: b.Pause.GetPaused(), Writes: known, ForWrites: !known, // the state may be raised in the meantime
+// commandOf returns the command for a write that is computed from nothing in the state.
+func (g *Gateway) commandOf(request *orrerypb.Request) (command *orrerypb.Command, err error) {
+	command = &orrerypb.Command{}
+	switch b := request.GetBody().(type) {
+	case *orrerypb.Request_Cancel:
+		command.Body = &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{
+			Execution: b.Cancel.GetExecution(), Reason: string(execution.ReasonUser),
 		}}
+	case *orrerypb.Request_Pause:
+		command.Body = setPaused(b.Pause.GetPaused(), b.Pause.GetWrites())
+	case *orrerypb.Request_Config:
+		command.Body = &orrerypb.Command_SetClusterConfig{SetClusterConfig: b.Config}
+		err = checkConfig(wire.ToConfig(b.Config.GetConfig()))
 	case *orrerypb.Request_PutSecret:
 		command.Body = &orrerypb.Command_PutSecret{PutSecret: b.PutSecret}
 		err = checkSecret(b.PutSecret)
 	case *orrerypb.Request_RemoveSecret:
 		command.Body = &orrerypb.Command_RemoveSecret{RemoveSecret: b.RemoveSecret}
-		err = g.checkRaised(command, m.Version)
-	case *orrerypb.Request_WriteJobs:
+	case *orrerypb.Request_WriteJobs: // without jobs, only to remember its memo
 		command.Body = &orrerypb.Command_WriteJobs{WriteJobs: &orrerypb.WriteJobs{Memo: b.WriteJobs.GetMemo()}}
-		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_CancelBooking:
 		command.Body = &orrerypb.Command_CancelBooking{CancelBooking: b.CancelBooking}
-		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_SettleHeld:
 		command.Body = &orrerypb.Command_SettleHeld{SettleHeld: b.SettleHeld}
-		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_Repair:
 		command.Body = &orrerypb.Command_Repair{Repair: b.Repair}
-		err = cmp.Or(g.checkRaised(command, m.Version), job.CheckResults(b.Repair.GetResults()))
+		err = job.CheckResults(b.Repair.GetResults())
 	case *orrerypb.Request_RepairItems:
 		repair := b.RepairItems
 		command.Body = &orrerypb.Command_Repair{Repair: repair}
 		err = cmp.Or(
-			checkChosen(repair.GetItems()), g.checkRaised(command, m.Version), job.CheckResults(repair.GetResults()),
+			checkChosen(repair.GetItems()), job.CheckResults(repair.GetResults()),
 		)
 	case *orrerypb.Request_CancelItems:
 		command.Body = &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{
@@ -436,68 +377,43 @@ func (g *Gateway) versionRead(m VersionRead) {
 			Reason:    string(execution.ReasonUser),
 			Items:     b.CancelItems.GetItems(),
 		}}
-		err = cmp.Or(checkChosen(b.CancelItems.GetItems()), g.checkRaised(command, m.Version))
+		err = checkChosen(b.CancelItems.GetItems())
 	case *orrerypb.Request_Approve:
 		command.Body = &orrerypb.Command_Approve{Approve: b.Approve}
-		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_Detach:
 		command.Body = &orrerypb.Command_Detach{Detach: b.Detach}
-		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_SetArchive:
 		command.Body = &orrerypb.Command_SetArchive{SetArchive: b.SetArchive}
-		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_RecordTold:
 		command.Body = &orrerypb.Command_RecordTold{RecordTold: b.RecordTold}
-		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_Learn:
 		command.Body = &orrerypb.Command_Learn{Learn: b.Learn}
-		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_FlushArchive:
 		command.Body = &orrerypb.Command_FlushArchive{FlushArchive: b.FlushArchive}
-		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_Release:
 		command.Body = &orrerypb.Command_Release{Release: b.Release}
-		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_HoldForTest:
 		command.Body = &orrerypb.Command_HoldForTest{HoldForTest: b.HoldForTest}
-		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_Acknowledge:
 		command.Body = &orrerypb.Command_Acknowledge{Acknowledge: b.Acknowledge}
-		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_Dismiss:
 		command.Body = &orrerypb.Command_Dismiss{Dismiss: b.Dismiss}
-		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_Stuck:
 		command.Body = &orrerypb.Command_Stuck{Stuck: b.Stuck}
-		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_CountCalls:
 		command.Body = &orrerypb.Command_CountCalls{CountCalls: b.CountCalls}
-		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_AcknowledgeProblem:
 		command.Body = &orrerypb.Command_AcknowledgeProblem{AcknowledgeProblem: b.AcknowledgeProblem}
-		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_CancelBackfill:
 		command.Body = &orrerypb.Command_CancelBackfill{CancelBackfill: b.CancelBackfill}
-		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_WriteToken:
 		command.Body = &orrerypb.Command_WriteToken{WriteToken: b.WriteToken}
-		if b.WriteToken.GetCreate() == nil {
-			err = g.checkRaised(command, m.Version)
-		}
 	case *orrerypb.Request_WriteWorker:
 		command.Body = g.writeWorker(b.WriteWorker)
-		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_Note:
 		command.Body = &orrerypb.Command_Note{Note: b.Note}
-		err = g.checkRaised(command, m.Version)
 	}
-	if err != nil {
-		g.finish(r, refusalOf(err))
-		return
-	}
-	if !g.waitsForVersion(r, command, m.Version) {
-		g.propose(r, command, g.clock.Now())
-	}
+	return command, err
 }
 
 // checkChosen rejects a request for single items that names none: its command would act on all.
@@ -519,32 +435,6 @@ func (g *Gateway) writeWorker(w *orrerypb.WriteWorker) *orrerypb.Command_WriteWo
 	return &orrerypb.Command_WriteWorker{WriteWorker: w}
 }
 
-// checkRaised rejects a write that some server may not know yet. The state cannot check this,
-// as a server of the former release could not decode the command. No stored answer can be
-// missed: if the request was ever executed, the version was raised, and it is never lowered.
-func (g *Gateway) checkRaised(c *orrerypb.Command, version uint32) error {
-	if g.env.Knob(KnobApplyNewEarly) {
-		return nil
-	}
-	return store.CheckRaised(c, max(version, actor.FirstVersion))
-}
-
-// waitsForVersion reports whether a write that creates something must wait until the state can store
-// all of it. In a new cluster, that takes less than a second.
-func (g *Gateway) waitsForVersion(r *clientRequest, c *orrerypb.Command, version uint32) bool {
-	if c.GetPutJob() == nil && c.GetPutSecret() == nil && c.GetWriteNamed() == nil &&
-		c.GetBook() == nil && c.GetStartBackfill() == nil && c.GetWriteToken() == nil {
-		return false
-	}
-	err := g.checkRaised(c, version)
-	if err == nil {
-		return false
-	}
-	r.refusal = refusal(check.Unavailable, "%s", err)
-	g.retryAfter(r, retryRefusedAfter)
-	return true
-}
-
 // setPaused returns the command for a PauseRequest, whose field writes selects one of two pauses:
 //
 //	writes  paused
@@ -554,8 +444,7 @@ func (g *Gateway) waitsForVersion(r *clientRequest, c *orrerypb.Command, version
 //	                writes_paused; due times, runs, toggles and deletes continue
 //	true    false   put_job is accepted again
 //
-// A StatusRequest returns both, as paused and writes_paused. In the first release there is a single
-// pause, which both requests begin and end; package store describes its upgrade.
+// A StatusRequest returns both, as paused and writes_paused.
 func setPaused(paused, writes bool) *orrerypb.Command_SetPaused {
 	return &orrerypb.Command_SetPaused{SetPaused: &orrerypb.SetPaused{Paused: paused, Writes: writes}}
 }

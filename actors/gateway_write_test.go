@@ -19,27 +19,14 @@ func pauseWrites(paused bool) *orrerypb.Request {
 	return &orrerypb.Request{Body: &orrerypb.Request_Pause{Pause: &orrerypb.PauseRequest{Paused: paused, Writes: true}}}
 }
 
-// Until every server supports pausing writes there is a single pause, which that request begins and ends.
 func TestPausesOfWrites(t *testing.T) {
-	for name, test := range map[string]struct {
-		paused  bool
-		version uint32
-		want    *orrerypb.SetPaused
-	}{
-		"a pause":                     {true, 3, &orrerypb.SetPaused{Paused: true, Writes: true}},
-		"its end":                     {false, 3, &orrerypb.SetPaused{Writes: true}},
-		"a pause before version 3":    {true, 2, &orrerypb.SetPaused{Paused: true, ForWrites: true}},
-		"the end of what there is":    {false, 2, &orrerypb.SetPaused{ForWrites: true}},
-		"likewise in a state that is": {false, 1, &orrerypb.SetPaused{ForWrites: true}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			env, _ := newLeadingGateway()
-			env.Give(ask(1, pauseWrites(test.paused)))
-			env.Give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: test.version})
-			if got := asked[Propose](t, env).Command.GetSetPaused(); !proto.Equal(got, test.want) {
-				t.Fatalf("proposed %v, want %v", got, test.want)
-			}
-		})
+	for _, paused := range []bool{true, false} {
+		env, _ := newLeadingGateway()
+		env.Give(ask(1, pauseWrites(paused)))
+		want := &orrerypb.SetPaused{Paused: paused, Writes: true}
+		if got := asked[Propose](t, env).Command.GetSetPaused(); !proto.Equal(got, want) {
+			t.Errorf("proposed %v, want %v", got, want)
+		}
 	}
 }
 
@@ -197,11 +184,7 @@ func TestWriteQueuesEndWithTheLeadership(t *testing.T) {
 func TestARunWaitsOnlyForAnEditThatChangesItsDate(t *testing.T) {
 	for forDate, waits := range map[schedule.ForDate]bool{schedule.ForSame: false, schedule.ForPrevious: true} {
 		env, _ := newLeadingGateway()
-		answerRead := func(read ReadJob) {
-			job := jobOf(read, 1)
-			job.Version = store.Version
-			env.Give(job)
-		}
+		answerRead := func(read ReadJob) { env.Give(jobOf(read, 1)) }
 		edit := written("a", "edit")
 		edit.GetPutJob().Job.ForDate = uint32(forDate)
 		env.Give(ask(1, edit))
@@ -230,7 +213,6 @@ func TestAJobIsNotComputedFromSettingsThatAreBeingReplaced(t *testing.T) {
 		env, _ := newLeadingGateway()
 		env.Give(ask(1, written("a", "put")))
 		read := jobOf(asked[ReadJob](t, env), 1)
-		read.Version = store.Version
 		var end any = message.AwaitSettings{}
 		if cause == "awaited" {
 			env.Give(message.AwaitSettings{Awaits: true})
@@ -250,7 +232,6 @@ func TestAJobIsNotComputedFromSettingsThatAreBeingReplaced(t *testing.T) {
 		env.Taken()
 		env.Pass(settingsDelay)
 		read = jobOf(asked[ReadJob](t, env), 1)
-		read.Version = store.Version
 		env.Give(read)
 		asked[Propose](t, env)
 	}

@@ -122,9 +122,6 @@ func (j *Janitor) propose(forget *orrerypb.Forget) {
 		j.rest()
 		return
 	}
-	if len(forget.GetExpired()) > 0 {
-		j.env.Emit(ProbeJobExpired)
-	}
 	j.nextStep()
 	j.env.Send(Address{Actor: ProposerName}, Propose{
 		ReplyTo: JanitorName, Ref: j.ref, Term: j.term,

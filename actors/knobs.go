@@ -62,10 +62,9 @@ const (
 	KnobProposeInOldTerm            = "propose-in-old-term"
 
 	// Published bugs of other schedulers, recreated.
-	KnobDkron541      = "dkron-541"
-	KnobDkron998      = "dkron-998"
-	KnobChronos511    = "chronos-511"
-	KnobApplyNewEarly = "apply-new-early"
+	KnobDkron541   = "dkron-541"
+	KnobDkron998   = "dkron-998"
+	KnobChronos511 = "chronos-511"
 )
 
 // Knobs lists all names that actors of this package pass to Env.Knob.
@@ -295,11 +294,6 @@ var Knobs = append(instrument.Knobs{
 		Breaks:    "the gateway answers consistent reads without checking that it still leads",
 	},
 	{
-		Name:      KnobApplyNewEarly,
-		Component: "Gateway",
-		Breaks:    "the gateway proposes a command that some server may not know yet",
-	},
-	{
 		Name:      KnobProposeInOldTerm,
 		Component: "Proposer",
 		Breaks:    "the proposer keeps commands that it refused when its leadership ended, and proposes them in the next term",
@@ -322,15 +316,3 @@ var Knobs = append(instrument.Knobs{
 		Breaks:    "a scheduler that loses its leadership and regains it fires nothing",
 	},
 }, slices.Concat(watcherKnobs, comparerKnobs, linkKnobs, secretKnobs)...)
-
-// Probes and a knob of the first release, which recorded attempts on the member's disk. They remain
-// for compatibility; no actor uses them.
-const (
-	ProbeFloorPassedNote   = Probe("executor-floor-passed-note")
-	ProbeLeaseOverInNoting = Probe("executor-lease-over-in-noting")
-	ProbeNeverStarted      = Probe("executor-noted-but-not-started")
-	ProbeNoteFailed        = Probe("executor-note-failed")
-	ProbeNoteUnreadable    = Probe("executor-note-unreadable")
-
-	KnobStartBeforeDurable = "start-before-durable"
-)

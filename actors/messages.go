@@ -257,17 +257,6 @@ type ReadJob = actor.ReadJob
 // JobRead answers ReadJob. It has the cluster's settings even if the job does not exist.
 type JobRead = actor.JobRead
 
-// ReadVersion requests the current version of Apply. The answer is VersionRead.
-type ReadVersion struct {
-	ReplyTo string
-	Ref     uint64
-}
-
-type VersionRead struct {
-	Ref     uint64
-	Version uint32
-}
-
 // ReadHash requests the hash of the state, for the Comparer. The answer is HashRead. With Asked, it
 // comes once that entry is applied, unless the same member has asked again by then.
 type ReadHash struct {
@@ -280,10 +269,9 @@ type HashRead struct {
 	Hash        uint64
 	Known       bool // false: the entry was applied too long ago, or in another term
 
-	Compares bool   // all servers can compare their states
-	Jobs     int    // in the current state
-	Leader   string // according to the log; "": unknown
-	Idle     bool   // this server leads the log, but its actors do not
+	Jobs   int    // in the current state
+	Leader string // according to the log; "": unknown
+	Idle   bool   // this server leads the log, but its actors do not
 }
 
 // SetDiverged makes the Store stop or resume answering clients and leading. From the Comparer.

@@ -6,7 +6,6 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/delivery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/message"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -75,15 +74,12 @@ type Notifier struct {
 	fresh  bool   // nothing was read in this leadership yet
 	last   uint64 // id of the last row read
 
-	keepsReceivers bool // the state is known to keep who has a row
-
-	reading    uint64        // pending query of rows; 0: none
-	versioning uint64        // pending query of the state's version; 0: none
-	draining   uint64        // pending Drained; 0: none
-	pause      time.Duration // after the latest Drained, if that was not confirmed
-	drainFrom  actor.Uptime  // the end of that pause
-	ref        uint64        // of the latest query or command
-	stop       func()
+	reading   uint64        // pending query of rows; 0: none
+	draining  uint64        // pending Drained; 0: none
+	pause     time.Duration // after the latest Drained, if that was not confirmed
+	drainFrom actor.Uptime  // the end of that pause
+	ref       uint64        // of the latest query or command
+	stop      func()
 }
 
 // NewNotifier returns the Notifier of a server.
@@ -116,10 +112,6 @@ func (n *Notifier) Receive(msg any) {
 		} else {
 			n.rowReread(m)
 		}
-	case VersionRead:
-		n.versioning = 0
-		n.keepsReceivers = feature.Has(m.Version, feature.Positions)
-		n.work()
 	case SecretsRead:
 		n.secretsRead(m)
 	case JobRead:
@@ -143,8 +135,6 @@ func (n *Notifier) stale(msg any) bool {
 	switch m := msg.(type) {
 	case NotificationsRead:
 		return m.Ref != n.reading && n.queues.Awaiting(m.Ref) == nil
-	case VersionRead:
-		return m.Ref != n.versioning
 	case Proposed:
 		return m.Ref != n.draining
 	case SecretsRead:
@@ -236,13 +226,8 @@ func (n *Notifier) rowsRead(rows []*orrerypb.Notification) {
 	}
 }
 
-// routed queues a row for its receivers. If there are several, the state should keep which of them have it, and it can only
-// do that once all servers are upgraded.
+// routed queues a row for its receivers.
 func (n *Notifier) routed(m message.Routed) {
-	if len(m.Routes) > 1 && !n.keepsReceivers && n.versioning == 0 {
-		n.versioning = n.newRef()
-		n.env.Send(Address{Actor: StoreName}, ReadVersion{ReplyTo: NotifierName, Ref: n.versioning})
-	}
 	n.queues.Routed(n.queues.UnderWay(m.Try), m)
 	n.work()
 }
@@ -348,7 +333,7 @@ func (n *Notifier) jobRead(read JobRead) {
 	switch {
 	case m == nil:
 		n.queues.Correct(read.Record.GetUid(), current)
-	case read.Record.GetUid() != m.UID() && feature.Has(read.Version, feature.Positions): // the job is deleted
+	case read.Record.GetUid() != m.UID(): // the job is deleted
 		m.Query = n.newRef()
 		n.env.Send(Address{Actor: StoreName}, ReadNotifications{
 			ReplyTo: NotifierName, Ref: m.Query, After: m.ID() - 1, Limit: 1,
@@ -372,10 +357,10 @@ func (n *Notifier) rowReread(read NotificationsRead) {
 
 // drain has the state record what is settled, unless it must wait for an answer or a pause.
 func (n *Notifier) drain() {
-	if n.draining != 0 || n.versioning != 0 || n.drainFrom > actor.UptimeOf(n.env) {
+	if n.draining != 0 || n.drainFrom > actor.UptimeOf(n.env) {
 		return
 	}
-	command := n.queues.Record(n.keepsReceivers)
+	command := n.queues.Record()
 	if command == nil {
 		return
 	}

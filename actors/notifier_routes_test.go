@@ -23,7 +23,6 @@ import (
 type routedWorld struct {
 	env       *actortest.Env
 	term      uint64
-	version   uint32 // of the state
 	last      uint64
 	outbox    map[uint64]*orrerypb.Notification
 	receivers []string
@@ -38,7 +37,7 @@ type routedWorld struct {
 
 func newRoutedWorld(receivers ...string) *routedWorld {
 	w := &routedWorld{
-		env: newFakeEnv("m1"), version: store.Version, outbox: map[uint64]*orrerypb.Notification{}, receivers: receivers,
+		env: newFakeEnv("m1"), outbox: map[uint64]*orrerypb.Notification{}, receivers: receivers,
 		down: map[string]bool{}, requests: map[string]int{}, got: map[string][][]uint64{},
 	}
 	w.env.Actor = NewNotifier(w.env, w)
@@ -116,8 +115,6 @@ func (w *routedWorld) answerState() bool {
 	msg := w.asked[0]
 	w.asked = w.asked[1:]
 	switch m := msg.(type) {
-	case ReadVersion:
-		w.env.Give(VersionRead{Ref: m.Ref, Version: w.version})
 	case ReadNotifications:
 		read := NotificationsRead{Ref: m.Ref}
 		for _, id := range slices.Sorted(maps.Keys(w.outbox)) {
@@ -134,9 +131,6 @@ func (w *routedWorld) answerState() bool {
 }
 
 func (w *routedWorld) record(command *orrerypb.Drained) {
-	if len(command.Settled) > 0 && w.version < store.Version {
-		panic("an earlier release would ignore the receivers, and its state would differ")
-	}
 	for _, id := range command.Notification {
 		delete(w.outbox, id)
 	}
@@ -240,22 +234,6 @@ func TestANewLeaderGoesOnWhereEachReceiverIs(t *testing.T) {
 	w.run(0)
 	w.want(t, "hook", "[[1] [2] [3]]")
 	w.want(t, "check", "[[1] [2] [3]]")
-}
-
-func TestDuringAnUpgradeOnlyFinishedRowsAreRecorded(t *testing.T) {
-	w := newRoutedWorld("hook", "check")
-	w.version = 8
-	w.down["check"] = true
-	w.add(1, "failed")
-	w.add(1, "ok")
-	w.run(time.Minute)
-	w.want(t, "hook", "[[1] [2]]")
-	w.down["check"] = false
-	w.run(delivery.MaxPause)
-	w.want(t, "check", "[[1] [2]]")
-	if len(w.outbox) > 0 {
-		t.Errorf("%d rows are left", len(w.outbox))
-	}
 }
 
 func TestAReceiverThatIsGoneCostsOneRequestAMinute(t *testing.T) {

@@ -29,7 +29,6 @@ type notifierWorld struct {
 	broken  string
 	job     *orrerypb.JobRecord // that every name has; nil: it is deleted
 	tokens  []string            // of the requests
-	version uint32              // of the state
 
 	hosts uint64                   // receivers that are used in rotation; 0: the members'
 	begun map[uint64]*beginning    // by execution
@@ -154,7 +153,7 @@ func (w *notifierWorld) answer(fate Fate) {
 		}
 		w.env.Give(NotificationsRead{Ref: m.Ref, Notifications: rows})
 	case ReadJob:
-		w.env.Give(JobRead{Ref: m.Ref, Record: w.job, Version: w.version})
+		w.env.Give(JobRead{Ref: m.Ref, Record: w.job})
 	case Propose:
 		if fate != FateRefused && m.Term == w.term {
 			for _, id := range m.Command.GetDrained().GetNotification() {
@@ -686,7 +685,6 @@ func TestWaitingRowsGetACorrectedWebhook(t *testing.T) {
 		}, "[1 old 1 new 2 new]"},
 	} {
 		w := newNotifierWorld()
-		w.version = store.Version
 		w.lead()
 		add(w, "old", c.scope)
 		add(w, "old", c.scope)

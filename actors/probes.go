@@ -126,7 +126,6 @@ const (
 	ProbeForgot       Probe = "janitor-forgot"
 	ProbeMoreToForget Probe = "janitor-more-to-forget"
 	ProbeForgetLost   Probe = "janitor-forget-lost"
-	ProbeJobExpired   Probe = "janitor-job-expired"
 
 	ProbeNoticeSilent Probe = "notifier-no-answer"
 	ProbeNoticeFailed Probe = "notifier-failed"
@@ -547,7 +546,6 @@ var Probes = instrument.Probes{
 	{Name: string(ProbeForgot), Component: "Janitor", Marks: "retention dropped something"},
 	{Name: string(ProbeMoreToForget), Component: "Janitor", Marks: "retention drops more than one entry takes"},
 	{Name: string(ProbeForgetLost), Component: "Janitor", Marks: "a Forget was refused, or its outcome is unknown"},
-	{Name: string(ProbeJobExpired), Component: "Janitor", Marks: "a job whose time is over is deleted"},
 
 	{Name: string(ProbeNoticeSilent), Component: "Notifier", Marks: "a receiver did not answer for ten seconds"},
 	{Name: string(ProbeNoticeFailed), Component: "Notifier", Marks: "a notification failed and is tried again"},

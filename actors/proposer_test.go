@@ -259,7 +259,7 @@ func TestProposerBatches(t *testing.T) {
 			e.GetTicket().GetIncarnation(),
 			e.GetTicket().GetSeq(),
 		)
-		if got != "7 1 m1 1 1\n" {
+		if got != fmt.Sprintln(7, store.FirstVersion, "m1", 1, 1) {
 			t.Fatal(got)
 		}
 	})

@@ -661,3 +661,19 @@ func TestAnUnreadablePauseIsReportedOnce(t *testing.T) {
 		t.Errorf("it reported %v", events)
 	}
 }
+
+// A conversion is no outage: what came due meanwhile runs, whatever the job's misfire policy.
+func TestDueTimesThatAConversionHasKeptWaitingAreNotMissed(t *testing.T) {
+	for converted, want := range map[time.Duration]int{0: 1, 5 * time.Minute: 5} {
+		env := newTestScheduler()
+		env.Taken()
+		leadership := gained(env, 2, time.Time{})
+		leadership.Converted = converted
+		env.Give(leadership)
+		due := dueJob(1, "0 * * * * *", actortest.Epoch.Add(-4*time.Minute))
+		env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{due}, Config: leadership.Config})
+		if item := asked[FireDue](t, env).Items[0].Item; len(item.GetDecision().GetFires()) != want {
+			t.Errorf("after a conversion of %v, it decides %v, want %d runs", converted, item, want)
+		}
+	}
+}

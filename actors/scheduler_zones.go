@@ -121,7 +121,7 @@ func (s *Scheduler) dueAgain(job store.NextDue, head, now time.Time) bool {
 // decidedEarly reports whether a step back has left decided due times of a job ahead, and it knows which have fired.
 func decidedEarly(j *orrerypb.JobState, now time.Time) bool {
 	last, at := j.GetLastDecidedNs(), wire.Nanos(now)
-	return last > at && j.GetFiredKnown() && !schedule.Claimed(last, j.GetPingNs(), at)
+	return last > at && !schedule.Claimed(last, j.GetPingNs(), at)
 }
 
 // maxPassed is how many fired due times a head passes over at once. Apply passes over the rest as they come.

@@ -38,7 +38,6 @@ func TestACommandCarriesItsAuthor(t *testing.T) {
 		Author: ann,
 		Body:   &orrerypb.Request_Note{Note: &orrerypb.Note{Action: store.ActionLeave}},
 	}))
-	env.Give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: store.Version})
 	p := asked[Propose](t, env)
 	if p.Command.GetNote().GetAction() != store.ActionLeave || !proto.Equal(p.Command.GetAuthor(), ann) {
 		t.Errorf("proposed %v", p.Command)
@@ -58,28 +57,13 @@ func TestAWriteNamesTheSecretsOfItsJob(t *testing.T) {
 	put := &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: wire.FromJob(job)}}}
 	env, _ := newLeadingGateway()
 	env.Give(ask(1, put))
-	env.Give(JobRead{Ref: asked[ReadJob](t, env).Ref, Version: store.Version})
+	env.Give(JobRead{Ref: asked[ReadJob](t, env).Ref})
 	p := asked[Propose](t, env)
 	if strings.Join(p.Command.GetPutJob().GetSecrets(), " ") != strings.Join(job.SecretNames(), " ") ||
 		len(job.SecretNames()) == 0 {
 		t.Errorf("proposed %v", p.Command)
 	}
 
-}
-
-// TestSecretsWaitForEveryServerToKnowThem, as a new cluster does within a second.
-func TestSecretsWaitForEveryServerToKnowThem(t *testing.T) {
-	env, _ := newLeadingGateway()
-	env.Give(ask(1, putSecret("a", "x")))
-	env.Give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: 2})
-	if sent := env.Taken(); len(sent) > 0 {
-		t.Fatalf("it did not wait: %v", sent)
-	}
-	env.Pass(retryRefusedAfter)
-	env.Give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: store.Version})
-	if p := asked[Propose](t, env); p.Command.GetPutSecret().GetName() != "a" {
-		t.Errorf("proposed %v", p.Command)
-	}
 }
 
 func TestInvalidSecretsAreRefused(t *testing.T) {
@@ -90,7 +74,6 @@ func TestInvalidSecretsAreRefused(t *testing.T) {
 	} {
 		env, _ := newLeadingGateway()
 		env.Give(ask(1, request))
-		env.Give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: store.Version})
 		r := answered(t, env)
 		if codeOf(r) != check.Invalid || !strings.Contains(r.GetAnswer().GetText(), "expected") {
 			t.Errorf("%s: answered %v", name, r)

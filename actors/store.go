@@ -8,6 +8,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -57,6 +58,9 @@ type Store struct {
 	active []string // actors that were notified of the leadership
 	clock  Clock
 
+	converting bool // see store.LeadershipGained, also for the following
+	converted  time.Duration
+
 	hasWorkers  bool // some were published
 	hasArchiver bool
 	archiveWork store.ArchiveWork // as the Archiver was last notified of
@@ -93,7 +97,7 @@ func (s *Store) Receive(msg any) {
 	case store.Committed:
 		s.apply(m)
 	case store.LeadershipGained:
-		s.lead(m.Term)
+		s.lead(m)
 	case store.LeadershipLost:
 		s.declined = 0
 		s.stepDown()
@@ -264,18 +268,22 @@ func (s *Store) publish(index uint64, events []*orrerypb.Event) {
 	}
 }
 
-func (s *Store) lead(term uint64) {
+func (s *Store) lead(m store.LeadershipGained) {
 	if s.term != 0 {
 		s.env.Emit(ProbeGainedBeforeLost)
 	}
 	s.stepDown()
 	s.declined = 0
 	if s.diverged {
-		s.decline(term)
+		s.decline(m.Term)
 		return
 	}
 	boot := s.env.Boot()
-	s.term, s.clock = term, Clock{Wall: s.clock.At(boot), Boot: boot}
+	s.term, s.clock = m.Term, Clock{Wall: s.clock.At(boot), Boot: boot}
+	s.converting, s.converted = m.Converting, m.Converted
+	if m.Converting {
+		s.clock = Clock{} // it may be from before a step of the time, which only the state knows
+	}
 	if s.clock.Known() {
 		s.activate(s.leaderActors())
 	} else {
@@ -294,7 +302,6 @@ func (s *Store) activate(names []string) {
 		LastAt:    wire.Time(meta.GetLastAtNs()),
 		ClockSet:  meta.GetClockSet(),
 		Config:    s.state.Config(),
-		Version:   meta.GetVersion(),
 		Newest:    execution.ID(meta.GetLastExecution()),
 		LastFence: execution.Fence(meta.GetLastFence()),
 	}
@@ -304,10 +311,11 @@ func (s *Store) activate(names []string) {
 	}
 	gained.Holds = s.state.HasHolds()
 	gained.Archives = meta.GetArchive().GetLocation() != nil
-	if dropped := s.state.DroppedWrites(); len(dropped) > 0 {
-		gained.Report = &orrerypb.RaiseVersion{Dropped: dropped}
-	}
 	gained.Silence = s.state.Silence(later(gained.Wall, gained.LastAt))
+	gained.Converting, gained.Converted = s.converting, s.converted
+	if s.converted > 0 { // the leases that were granted meanwhile had the default length
+		gained.Silence = max(gained.Silence, job.ClusterConfig{}.WithDefaults().LostAfter)
+	}
 	for _, name := range names {
 		s.env.Send(Address{Actor: name}, gained)
 	}
@@ -492,8 +500,6 @@ func (s *Store) read(msg any) (replyTo string, answer any) {
 		return m.ReplyTo, SecretsRead{Ref: m.Ref, Sealed: s.state.SecretsIn(m.Scope, m.Names, m.Admin)}
 	case ReadJob:
 		return m.ReplyTo, s.readJob(m)
-	case ReadVersion:
-		return m.ReplyTo, VersionRead{Ref: m.Ref, Version: s.state.Meta().GetVersion()}
 	default:
 		actor.Unexpected(StoreName, msg)
 		return
@@ -551,7 +557,6 @@ func (s *Store) readJob(m ReadJob) JobRead {
 		Catalog:    s.state.Catalog(),
 		Paused:     s.state.Paused(),
 		Config:     s.state.Config(),
-		Version:    s.state.Meta().GetVersion(),
 		Done:       s.state.Done(m.Request),
 	}
 	if def != nil {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // This file is the Store's part in the comparison of states; see Comparer.
@@ -41,7 +42,7 @@ func (s *Store) noteHash() {
 func (s *Store) sendHash(asked *orrerypb.AskHash) {
 	read := HashRead{
 		Asked: asked, Index: s.state.Index(), Term: s.state.Term(), Hash: s.state.Hash(), Known: true,
-		Compares: s.state.Compares(), Jobs: s.state.JobCount(), Leader: s.leader, Idle: s.declined != 0,
+		Jobs: s.state.JobCount(), Leader: s.leader, Idle: s.declined != 0,
 	}
 	if asked != nil {
 		read.Index = asked.GetIndex()
@@ -61,7 +62,7 @@ func (s *Store) setDiverged(diverged bool) {
 		s.stepDown()
 		s.decline(term)
 	case !diverged && s.declined != 0 && len(s.log.Servers()) == 1:
-		s.lead(s.declined)
+		s.lead(store.LeadershipGained{Term: s.declined})
 	}
 }
 

@@ -38,7 +38,7 @@ func timeHeard(env *actortest.Env) ClockHeard {
 // committed is an entry with commands, of a ticket.
 func committed(index, term uint64, ticket *orrerypb.Ticket, commands ...*orrerypb.Command) store.Committed {
 	entry, err := wire.EncodeEntry(&orrerypb.Entry{
-		NeedsVersion: actor.FirstVersion,
+		NeedsVersion: store.FirstVersion,
 		Term:         term,
 		Ticket:       ticket,
 		Commands:     commands,
@@ -185,7 +185,10 @@ func TestTheNotifierGetsItsEvents(t *testing.T) {
 	env.Taken()
 	run := &orrerypb.Command{Body: runCommand("a", 0)}
 	commit(&orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
-		Job: &orrerypb.Job{Name: "a", Executor: "shell", History: 1}, Base: &orrerypb.JobBase{},
+		Job: &orrerypb.Job{
+			Name: "a", Executor: "shell", History: 1, Notify: &orrerypb.Notify{After: &orrerypb.Webhook{Url: "http://h/"}},
+		},
+		Base: &orrerypb.JobBase{},
 	}}}, run)
 	if got := commit(&orrerypb.Command{
 		Body: &orrerypb.Command_Assign{Assign: &orrerypb.Assign{Items: []*orrerypb.AssignItem{{

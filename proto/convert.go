@@ -6,7 +6,6 @@ package proto
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery/internal/codec"
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
@@ -72,19 +71,16 @@ func FromJob(j job.Job) *orrerypb.Job {
 		Needs:           fromNeeds(j.Needs),
 		Days:            FromDays(j.Days),
 		ForDate:         uint32(j.ForDate),
+		WorkingDays:     uint32(j.WorkingDays),
 		WaitFor:         fromNeeds(j.WaitFor),
 		FinishBy:        j.FinishBy,
 		Params:          FromParams(j.Params),
 		Uses:            j.Uses,
 		PauseAfter:      int64(j.PauseAfter),
-		Legacy:          j.Legacy,
 		Each:            fromEach(j.Each),
 		Parallel:        int64(j.Parallel.N),
 		ParallelPercent: j.Parallel.Percent,
 		StopAfter:       int64(j.StopAfter),
-		Rules:           uint32(j.Rules),
-		FormerRules:     uint32(j.Former.Rules),
-		FormerUntil:     int32(j.Former.Until),
 		ResourceQueue:   int64(j.ResourceQueue),
 		LatestOnly:      j.LatestOnly,
 
@@ -111,26 +107,6 @@ func FromJob(j job.Job) *orrerypb.Job {
 	return w
 }
 
-// TranslateLegacy returns a legacy attempt with the options of [job.Job.Translated], and any other attempt as it
-// is. It does not modify run.
-func TranslateLegacy(run *orrerypb.RunAttempt) *orrerypb.RunAttempt {
-	if !run.GetLegacy() {
-		return run
-	}
-	job := FromJob(
-		ToJob(&orrerypb.Job{
-			Legacy:         true,
-			Executor:       run.Executor,
-			ExecutorConfig: run.ExecutorConfig,
-			Processors:     run.Processors,
-		}).Translated(),
-	)
-	run = codec.Clone(run)
-	run.ExecutorConfig = job.ExecutorConfig
-	run.Processors = job.Processors
-	return run
-}
-
 // ToJob is the inverse of FromJob. Unknown enumeration values are preserved for Validate to
 // reject. A nil job is the zero one.
 func ToJob(w *orrerypb.Job) job.Job {
@@ -146,54 +122,49 @@ func ToJob(w *orrerypb.Job) job.Job {
 			Gap:    schedule.GapRule(narrow(w.GetGap())),
 			Repeat: schedule.RepeatRule(narrow(w.GetRepeat())),
 		},
-		StartsAt:       Time(w.GetStartsAtNs()),
-		ExpiresAt:      Time(w.GetExpiresAtNs()),
-		Disabled:       w.GetDisabled(),
-		Ephemeral:      w.GetEphemeral(),
-		Tags:           w.GetTags(),
-		Targets:        placement.Targets(narrow(w.GetTargets())),
-		Metadata:       w.GetMetadata(),
-		Labels:         w.GetLabels(),
-		Overlap:        job.Overlap(narrow(w.GetOverlap())),
-		QueueLimit:     int(w.GetQueueLimit()),
-		Priority:       int(w.GetPriority()),
-		QueueKeep:      job.QueueKeep(narrow(w.GetQueueKeep())),
-		MaxParallel:    int(w.GetMaxParallel()),
-		Misfire:        schedule.Misfire(narrow(w.GetMisfire())),
-		MisfireWindow:  time.Duration(w.GetMisfireWindowNs()),
-		MisfireMax:     int(w.GetMisfireMax()),
-		Retry:          toRetry(w.GetRetry()),
-		Timeout:        time.Duration(w.GetTimeoutNs()),
-		KillGrace:      time.Duration(w.GetKillGraceNs()),
-		StartDeadline:  time.Duration(w.GetStartDeadlineNs()),
-		Deadline:       time.Duration(w.GetDeadlineNs()),
-		OnLost:         job.OnLost(narrow(w.GetOnLost())),
-		Delivery:       job.Delivery(narrow(w.GetDelivery())),
-		Join:           job.Join(narrow(w.GetJoin())),
-		Executor:       w.GetExecutor(),
-		ExecutorConfig: w.GetExecutorConfig(),
-		History:        int(w.GetHistory()),
-		Notify:         toNotify(w.GetNotify()),
-		Compat:         schedule.Compat(narrow(w.GetCompat())),
-		Needs:          toNeeds(w.GetNeeds()),
-		Days:           ToDays(w.GetDays()),
-		ForDate:        schedule.ForDate(narrow(w.GetForDate())),
-		WaitFor:        toNeeds(w.GetWaitFor()),
-		FinishBy:       w.GetFinishBy(),
-		Params:         ToParams(w.GetParams()),
-		Uses:           w.GetUses(),
-		PauseAfter:     int(w.GetPauseAfter()),
-		Legacy:         w.GetLegacy(),
-		Each:           toEach(w.GetEach()),
-		Parallel:       job.Parallel{N: int(w.GetParallel()), Percent: w.GetParallelPercent()},
-		StopAfter:      int(w.GetStopAfter()),
-		Rules:          schedule.Rules(narrow(w.GetRules())),
-		ResourceQueue:  int(w.GetResourceQueue()),
-		LatestOnly:     w.GetLatestOnly(),
-		Former: schedule.FormerRules{
-			Rules: schedule.Rules(narrow(w.GetFormerRules())),
-			Until: schedule.Date(w.GetFormerUntil()),
-		},
+		StartsAt:         Time(w.GetStartsAtNs()),
+		ExpiresAt:        Time(w.GetExpiresAtNs()),
+		Disabled:         w.GetDisabled(),
+		Ephemeral:        w.GetEphemeral(),
+		Tags:             w.GetTags(),
+		Targets:          placement.Targets(narrow(w.GetTargets())),
+		Metadata:         w.GetMetadata(),
+		Labels:           w.GetLabels(),
+		Overlap:          job.Overlap(narrow(w.GetOverlap())),
+		QueueLimit:       int(w.GetQueueLimit()),
+		Priority:         int(w.GetPriority()),
+		QueueKeep:        job.QueueKeep(narrow(w.GetQueueKeep())),
+		MaxParallel:      int(w.GetMaxParallel()),
+		Misfire:          schedule.Misfire(narrow(w.GetMisfire())),
+		MisfireWindow:    time.Duration(w.GetMisfireWindowNs()),
+		MisfireMax:       int(w.GetMisfireMax()),
+		Retry:            toRetry(w.GetRetry()),
+		Timeout:          time.Duration(w.GetTimeoutNs()),
+		KillGrace:        time.Duration(w.GetKillGraceNs()),
+		StartDeadline:    time.Duration(w.GetStartDeadlineNs()),
+		Deadline:         time.Duration(w.GetDeadlineNs()),
+		OnLost:           job.OnLost(narrow(w.GetOnLost())),
+		Delivery:         job.Delivery(narrow(w.GetDelivery())),
+		Join:             job.Join(narrow(w.GetJoin())),
+		Executor:         w.GetExecutor(),
+		ExecutorConfig:   w.GetExecutorConfig(),
+		History:          int(w.GetHistory()),
+		Notify:           toNotify(w.GetNotify()),
+		Compat:           schedule.Compat(narrow(w.GetCompat())),
+		Needs:            toNeeds(w.GetNeeds()),
+		Days:             ToDays(w.GetDays()),
+		ForDate:          schedule.ForDate(narrow(w.GetForDate())),
+		WorkingDays:      schedule.WorkingDays(narrow(w.GetWorkingDays())),
+		WaitFor:          toNeeds(w.GetWaitFor()),
+		FinishBy:         w.GetFinishBy(),
+		Params:           ToParams(w.GetParams()),
+		Uses:             w.GetUses(),
+		PauseAfter:       int(w.GetPauseAfter()),
+		Each:             toEach(w.GetEach()),
+		Parallel:         job.Parallel{N: int(w.GetParallel()), Percent: w.GetParallelPercent()},
+		StopAfter:        int(w.GetStopAfter()),
+		ResourceQueue:    int(w.GetResourceQueue()),
+		LatestOnly:       w.GetLatestOnly(),
 		StopAfterPercent: int(w.GetStopAfterPercent()),
 		MemberOf:         w.GetMemberOf(),
 		Approval:         ToApproval(w.GetApproval()),

@@ -116,7 +116,6 @@ func ToParent(w *orrerypb.Parent) job.Parent {
 		NoItems:      w.GetFannedOut() && w.GetRowsDone() == 0 && w.GetOutcome() == uint32(execution.OutcomeSucceeded),
 		NoStdout:     w.GetNoStdout(),
 		Exact:        w.GetExact(),
-		MayShorten:   w.GetMayShorten(),
 		Several:      w.GetSeveral(),
 		Partial:      w.GetPartial(),
 	}

@@ -8,7 +8,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/actors"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/internal/message"
 	"github.com/orrery-scheduler/orrery/internal/placement"
@@ -28,7 +27,6 @@ import (
 type modelAgent struct {
 	member      *member
 	disk        *disk.Disk
-	release     uint32
 	incarnation uint64
 	lineage     []uint64 // the incarnations on its disk
 	lane        *lane
@@ -49,11 +47,10 @@ type modelAgent struct {
 	stopProbe   func()            // cancels the report of diskHealth; nil if there was none
 }
 
-func newModelAgent(m *member, d *disk.Disk, p *Process, release uint32, incarnation uint64) *modelAgent {
+func newModelAgent(m *member, d *disk.Disk, p *Process, incarnation uint64) *modelAgent {
 	l := &modelAgent{
 		member:      m,
 		disk:        d,
-		release:     release,
 		incarnation: incarnation,
 		lane:        p.lane,
 		stalled:     map[string]*lane{},
@@ -71,32 +68,27 @@ func (l *modelAgent) start(model model) {
 		Server:     m.server,
 		Supervisor: m.supervisor, Membership: nil, Notify: notifyPort{l},
 		Executor: actors.ExecutorBoot{
-			Processes:    m.supervisor.Found(),
-			Former:       m.supervisor.Former(l.incarnation),
-			Slots:        m.slots,
-			DenseCalls:   m.hasSpare,
-			Executors:    []string{"shell", "http"},
-			Server:       m.server,
-			Resources:    m.resources,
-			RunAs:        m.runAs,
-			NoParams:     !feature.Has(l.release, feature.Scopes),
-			NoOffers:     !feature.Has(l.release, feature.Offers),
-			ApplyVersion: l.release,
-			Start:        m.bootID(),
+			Processes:  m.supervisor.Found(),
+			Former:     m.supervisor.Former(l.incarnation),
+			Slots:      m.slots,
+			DenseCalls: m.hasSpare,
+			Executors:  []string{"shell", "http"},
+			Server:     m.server,
+			Resources:  m.resources,
+			RunAs:      m.runAs,
+			Start:      m.bootID(),
 		},
 		Roster: actors.RosterBoot{Member: l.gossipMember()},
 	}
-	if feature.Has(l.release, feature.Lineage) {
-		ports.Executor.Lineage = l.lineage
-	}
+	ports.Executor.Lineage = l.lineage
 	join := l.openMembership(&ports)
-	if feature.Has(l.release, feature.Scopes) && w.scenario.UsesTriggers() {
+	if w.scenario.UsesTriggers() {
 		ports.Sources = sourcesPort{l, map[uint64]*subscription{}}
 	}
 	if m.server {
 		l.openServer(&ports)
 	}
-	if m.server && feature.Has(l.release, feature.Archive) && w.scenario.UsesArchive() {
+	if m.server && w.scenario.UsesArchive() {
 		ports.Archive = archivePort{l}
 	}
 	all := ports.Actors
@@ -138,7 +130,7 @@ func (l *modelAgent) openMembership(ports *actors.Ports) (join func()) {
 
 func (l *modelAgent) openServer(ports *actors.Ports) {
 	m, w := l.member, l.member.world
-	state, err := store.OpenAs(l.release)
+	state, err := store.Open()
 	if err != nil {
 		panic("sim: open the state of " + m.name + ": " + err.Error())
 	}

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -73,10 +72,6 @@ const flushEvery = 5 * time.Second
 
 // setArchive has an admin set the archive once the state supports it, and flush it after the heal.
 func (w *World) setArchive() {
-	if !feature.Has(w.replica.Meta().GetVersion(), feature.Archive) {
-		w.after(100*time.Millisecond, w.setArchive)
-		return
-	}
 	c, admin := w.newClient("archive", 2*time.Second), &orrerypb.Author{Who: "admin"}
 	var flush func()
 	flush = func() {
@@ -99,9 +94,6 @@ func (c *client) askForArchive(done func(*orrerypb.Response)) {
 // archiveSetting returns the command that a member computes from the bucket. Each new cluster takes it over.
 func (w *World) archiveSetting() *orrerypb.SetArchive {
 	set := &orrerypb.SetArchive{Location: &orrerypb.ArchiveLocation{Url: bucketURL}}
-	if !feature.Has(w.replica.Meta().GetVersion(), feature.ArchiveID) {
-		return set
-	}
 	lost := w.operator.cluster
 	set.Location.Identity = &orrerypb.ArchiveIdentity{Id: "history", Writer: clusterID(lost), Term: uint64(lost) + 1}
 	for _, file := range w.history.Archive.Writes {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/netsim"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -185,49 +184,27 @@ func (w *World) addClients() {
 	}
 }
 
-// setUp writes the settings of the cluster and the jobs of the scenario, parents first. With compat it waits until
-// a new cluster has upgraded its state to a version that supports the option.
+// setUp writes the settings, definitions and jobs of the scenario.
 func (w *World) setUp() {
-	if w.scenario.UsesCompat() && !feature.Has(w.replica.Meta().GetVersion(), feature.Compat) {
-		w.after(100*time.Millisecond, w.setUp)
-		return
-	}
 	c := w.newClient(script.SetupClient, 2*time.Second)
 	c.askInOrder(w.jobs.Setup(w.scenario, func(name string, j scenario.Job) job.Job {
 		return script.Definition(name, j, w.scenario.Starts)
 	}))
 }
 
-// askInOrder sends requests one after the other. The newer ones wait until the state is raised to a version that
-// supports them, and are dropped if the run has been healed by then, unless remote workers wait for their tokens.
-func (c *client) askInOrder(plain, newer []*orrerypb.Request) {
+// askInOrder sends requests one after the other.
+func (c *client) askInOrder(requests []*orrerypb.Request) {
 	switch w := c.world; {
-	case len(plain) > 0 && plain[0].GetPutJob() != nil && w.now < w.jobsFrom:
-		w.after(w.jobsFrom-w.now, func() { c.askInOrder(plain, newer) })
-	case len(plain) > 0:
+	case len(requests) == 0:
+	case requests[0].GetPutJob() != nil && w.now < w.jobsFrom:
+		w.after(w.jobsFrom-w.now, func() { c.askInOrder(requests) })
+	default:
 		patience := script.Patience
-		if plain[0].GetConfig() != nil || plain[0].GetWriteToken() != nil {
+		if requests[0].GetConfig() != nil || requests[0].GetWriteToken() != nil {
 			patience += w.scenario.Lasts // the promises depend on the settings and the tokens
 		}
-		c.ask(plain[0], patience, func(*orrerypb.Response) { c.askInOrder(plain[1:], newer) })
-	case len(newer) == 0 || (w.nemesis.Stopped() && len(w.scenario.Remotes) == 0):
-	case w.knowsNewer():
-		c.askInOrder(newer, nil)
-	default:
-		w.after(100*time.Millisecond, func() { c.askInOrder(nil, newer) })
+		c.ask(requests[0], patience, func(*orrerypb.Response) { c.askInOrder(requests[1:]) })
 	}
-}
-
-// knowsNewer reports whether the state supports the definitions and tokens of the scenario.
-func (w *World) knowsNewer() bool {
-	version := w.replica.Meta().GetVersion()
-	if slices.ContainsFunc(w.scenario.Remotes, scenario.Remote.MayBeReleased) {
-		return feature.Has(version, feature.WorkerLives)
-	}
-	if len(w.scenario.Remotes) > 0 {
-		return feature.Has(version, feature.Workers)
-	}
-	return feature.Has(version, feature.Named)
 }
 
 // takeStep sends the request of a step. done receives the answer, or nil if the client

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -24,9 +23,6 @@ func (x executor) clone(of *member, d time.Duration) {
 		return
 	case r.admission == 0, r.removed, r.released, !original.dir.accepted:
 		x.nemesis.Skip("the worker has no valid key")
-		return
-	case !feature.Has(of.release, feature.WorkerLives):
-		x.nemesis.Skip("the worker's release does not notice that it is a copy")
 		return
 	}
 	r.copies++

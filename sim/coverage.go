@@ -24,7 +24,6 @@ const (
 	probeLateArchive    = "archive-read-after-restore"
 	probePausedLeader   = "leader-paused"
 	probeStaleFrame     = "former-life-spoke"
-	probeMixedReleases  = "releases-mixed"
 	probeTorn           = "power-lost-in-a-write"
 	probeConverged      = "diverged-state-replaced"
 	probeRotten         = "record-rotten"
@@ -84,7 +83,6 @@ var ownProbes = instrument.Probes{
 	{Name: probeLateArchive, Component: "agent", Marks: "the archive that a restore could not read was read later"},
 	{Name: probePausedLeader, Component: "agent", Marks: "the leader was paused"},
 	{Name: probeStaleFrame, Component: "network", Marks: "a frame arrived for an earlier incarnation of its receiver"},
-	{Name: probeMixedReleases, Component: "agent", Marks: "servers of two releases were up at the same time"},
 	{Name: probeConverged, Component: "agent", Marks: "the last state that had diverged was replaced"},
 	{Name: probeTorn, Component: "disk", Marks: "the power failed during a write"},
 	{Name: probeRotten, Component: "disk", Marks: "an agent did not start because a record on its disk was damaged"},
@@ -159,7 +157,7 @@ func Probes() instrument.Probes {
 
 // checkProbes checks the cluster-wide probes. It is called every second.
 func (w *World) checkProbes() {
-	leaders, releases := 0, map[uint32]bool{}
+	leaders := 0
 	for _, m := range w.members {
 		if !m.up() {
 			if m.supervisor.Running() > 0 {
@@ -170,16 +168,12 @@ func (w *World) checkProbes() {
 		if !m.server {
 			continue
 		}
-		releases[m.release] = true
 		if _, leads := m.agent.Leading(); leads {
 			leaders++
 			if m.lane.paused {
 				w.probe(probePausedLeader)
 			}
 		}
-	}
-	if len(releases) > 1 {
-		w.probe(probeMixedReleases)
 	}
 	switch {
 	case leaders == 0:

@@ -33,8 +33,6 @@ func (x executor) diverge(m *member, f scenario.Fault) {
 	switch {
 	case x.overAPI:
 		x.nemesis.Skip("only the states of the model can diverge")
-	case !x.replica.Compares():
-		x.nemesis.Skip("the servers do not compare their states yet")
 	case !x.divergence.over():
 		x.nemesis.Skip("a state diverges already")
 	case m.agent.(*modelAgent).chosen:
@@ -47,7 +45,7 @@ func (x executor) diverge(m *member, f scenario.Fault) {
 // withStrayRecord returns an entry as this server applies it: with one more command, if the fault is armed for it.
 func (l *modelAgent) withStrayRecord(c store.Committed) []byte {
 	w := l.member.world
-	if w.divergence == nil || w.divergence.armed != l.member || w.nemesis.Stopped() || !l.state.Compares() {
+	if w.divergence == nil || w.divergence.armed != l.member || w.nemesis.Stopped() {
 		return c.Entry
 	}
 	entry, err := wire.DecodeEntry(c.Entry)

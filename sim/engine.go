@@ -59,8 +59,8 @@ type Machine interface {
 	// if an agent can start or with the reason why not.
 	Boot(done func(err string))
 
-	// Begin starts an agent of the given release in a new process.
-	Begin(p *Process, release uint32) Agent
+	// Begin starts an agent in a new process.
+	Begin(p *Process) Agent
 
 	// Receive handles a frame from the network, with or without an agent.
 	Receive(from string, tag byte, body []byte)

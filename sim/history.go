@@ -9,7 +9,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -172,10 +171,7 @@ func (w *World) processStarted(m *member, p *process.Process) {
 		Started:     w.now,
 		Ended:       -1,
 	}
-	users := m.runAs // as in the real supervisor; that of an older release knows no scopes
-	if feature.Has(m.release, feature.Scopes) {
-		users, _ = wire.ToConfinement(p.Run.GetConfinement()).RunAs(m.runAs)
-	}
+	users, _ := wire.ToConfinement(p.Run.GetConfinement()).RunAs(m.runAs)
 	note.User, _, _ = strings.Cut(cmp.Or(p.Run.GetExecutorConfig()["su"], users), ",")
 	if due := p.Run.GetDueNs(); due != 0 {
 		note.Due = wire.Time(due).Sub(w.scenario.Starts)

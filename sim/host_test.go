@@ -12,7 +12,6 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // emptyWorld returns a world without members.
@@ -46,7 +45,7 @@ func bare(w *World, acts map[string]act) *modelAgent {
 // emptyAgent is an agent without actors.
 func emptyAgent(m *member) *modelAgent {
 	machine := m.machine.(*modelMachine)
-	machine.agent = newModelAgent(m, machine.disk, m.newProcess(), store.Version, 1)
+	machine.agent = newModelAgent(m, machine.disk, m.newProcess(), 1)
 	m.agent = machine.agent
 	return machine.agent
 }

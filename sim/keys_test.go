@@ -54,9 +54,7 @@ var keyScenarios = map[string]string{
 	"job-triggers":              "job a manually watches /in/*\njob b manually listens orders\nat 10s put file /in/a on m4\nat 10s put message orders",
 	"job-uses":                  "resource db capacity 1\njob a every 20s takes 5s uses db=1 times 2",
 	"job-resource-queue":        "resource db capacity 1\njob a every 2s uses db=1 resource-queue 2\nat 10s put resource db capacity 0",
-	"job-rules":                 "resource db capacity 1\njob a every 2s uses db=1 rules 6\nat 10s put resource db capacity 0\nlasts 1m",
-	"job-former-rules":          otherRules,
-	"job-former-until":          otherRules,
+	"job-working-days":          otherCount,
 	"job-pause-after":           "job a every 10s fails always pause-after 2",
 	"job-latest-only":           "job a manually params n takes 1s fails 50% latest-only\nat 5s..50s run a with n=* every 5s",
 	"job-each":                  "job a every 20s each 3",
@@ -97,13 +95,10 @@ var keyScenarios = map[string]string{
 	"cluster-notify-after":      "job a every 10s",
 }
 
-// otherRules gives a payroll the current rules between its due time under the former ones and that under these.
-// Enabling it computes its next due time from what is stored.
-const otherRules = `starts 2026-12-30T23:58:30Z
-job a cron "0 0,59 0,23 W#22 * *" for-date previous days except 01-06 rules 6
-at 40s put a cron "0 0,59 0,23 W#22 * *" for-date previous days except 01-06
-at 50s toggle a
-at 55s toggle a`
+// otherCount has a payroll whose due times depend on what W counts.
+const otherCount = `starts 2026-12-30T23:58:30Z
+job a cron "0 0,59 0,23 W#22 * *" for-date previous days except 01-06 working-days weekday-starts
+lasts 3m`
 
 // storedKeys are the keys that a simulated cluster only stores: it sends no mail, and all its processes are alike. The
 // promise jobs-linearizable breaks if a client reads the job back without the key. The value names the tests of the
@@ -114,7 +109,6 @@ var storedKeys = map[string]string{
 	"job-owner":           "store: TestFindJobs",
 	"job-metadata":        "httpapi: TestEachFilterOfJobs",
 	"job-labels":          "httpapi: TestEachFilterOfJobs",
-	"job-legacy":          "httpapi: TestAnOlderJobRunsAsItDidUntilItIsWrittenAgain",
 	"job-owner-email":     "notify: TestTheOwnerIsMailed",
 	"job-executor":        "actors: TestAMemberOffersOtherExecutors, TestRunAttemptSetsEveryField",
 	"job-executor-config": "actors: TestRunAttemptSetsEveryField; executor: the tests of each executor",
@@ -187,7 +181,6 @@ func writeAndReadBack(t *testing.T, s *scenario.Scenario) *Result {
 		OwnerEmail:     "ops@example.org",
 		Metadata:       map[string]string{"team": "ops"},
 		Labels:         map[string]string{"tier": "1"},
-		Legacy:         true,
 		Executor:       "shell",
 		ExecutorConfig: map[string]string{"command": "true"},
 		Processors:     map[string]map[string]string{"log": {}},

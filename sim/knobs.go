@@ -74,10 +74,9 @@ func Knobs() instrument.Knobs {
 	return all
 }
 
-// KnobNames returns the knobs that scenarios may set, without duplicates: [Knobs], those that ignore a key, and an
-// obsolete one that has no effect.
+// KnobNames returns the knobs that scenarios may set, without duplicates: [Knobs], and those that ignore a key.
 func KnobNames() []string {
-	names := []string{actors.KnobStartBeforeDurable}
+	var names []string
 	for _, k := range slices.Concat(Knobs(), ignoredKnobs) {
 		names = append(names, k.Name)
 	}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/lineage"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -100,7 +99,7 @@ func (ls *serverLinks) decide(k *knownWorker, d dial, answers bool) {
 		Answers:   answers,
 		Silent:    ls.agent.member.boot() - heard,
 	})
-	if copied && k.record.GetCopy() == nil && feature.Has(ls.agent.release, feature.WorkerLives) {
+	if copied && k.record.GetCopy() == nil {
 		report := &orrerypb.WorkerCopy{
 			Name:         d.Name,
 			Admission:    k.record.GetAdmission(),

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/lineage"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -51,7 +50,7 @@ func (m *modelMachine) copyFrom(original *modelMachine) {
 
 // ownIncarnation returns the first incarnation from least on that a remote worker may use.
 func (m *modelMachine) ownIncarnation(least uint64) uint64 {
-	if !feature.Has(m.member.release, feature.WorkerLives) || m.member.world.knobs[knobShareIncarnations] {
+	if m.member.world.knobs[knobShareIncarnations] {
 		return least
 	}
 	return lineage.Incarnation(m.dir.home+m.member.bootID(), least)
@@ -65,7 +64,7 @@ func (d *workerDir) enter(incarnation uint64) {
 // origin returns what the agent says about its data directory.
 func (ls *workerLinks) origin() lineage.Origin {
 	m, dir := ls.agent.member, ls.machine.dir
-	if !feature.Has(ls.agent.release, feature.WorkerLives) || m.world.knobs[knobTrustCopy] {
+	if m.world.knobs[knobTrustCopy] {
 		return lineage.Origin{}
 	}
 	return lineage.Origin{

@@ -10,7 +10,6 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 	"github.com/orrery-scheduler/orrery/sim/script"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // Live is a run under the caller's control. Time advances only in [Live.Pass]; in between, the caller
@@ -185,8 +184,6 @@ func (l *Live) checkFault(f scenario.Fault) error {
 	switch {
 	case f.Verb == scenario.Swarm:
 		return errors.New("a swarm is drawn when the run starts, so it must be in the scenario")
-	case f.Verb == scenario.Upgrade && l.world.nemesis.firstRelease() == store.Version:
-		return errors.New("all members already run this release; put an upgrade into the scenario to start them with the previous one")
 	}
 	s := l.given.Clone()
 	s.Steps = append(s.Steps, l.steps...)

@@ -197,10 +197,6 @@ func TestLiveRejectsInvalidActions(t *testing.T) {
 			"crash m9: there is no member m9; members are m1..m4",
 		},
 		"a swarm": {strike(scenario.Fault{Verb: scenario.Swarm}), "must be in the scenario"},
-		"an upgrade to the same release": {
-			strike(scenario.Fault{Verb: scenario.Upgrade, Targets: []scenario.Target{"m1"}}),
-			"put an upgrade into the scenario",
-		},
 		"an unknown job": {
 			take(scenario.Step{Verb: scenario.StepRun, Job: "raport"}),
 			"run raport: there is no job \"raport\"; did you mean report?",

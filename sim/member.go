@@ -13,7 +13,6 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 	"github.com/orrery-scheduler/orrery/sim/script"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // member is one machine of the cluster: its clock, disk and supervisor and, while it is up,
@@ -30,7 +29,6 @@ type member struct {
 	resources  map[string]int64
 	runAs      string // comma-separated
 
-	release       uint32 // of its agent: the version of Apply that it supports
 	clock         machineClock
 	naturalOffset time.Duration     // offset of its wall clock without faults
 	targetOffset  time.Duration     // intended offset now; a drift adds to it
@@ -220,23 +218,17 @@ func (m *member) restartLater() {
 	})
 }
 
-// launch starts the agent. A member that had left rejoins with the newest release in use,
-// since an older one may not be able to read the state.
+// launch starts the agent.
 func (m *member) launch() {
 	m.starting = false
 	m.stopping = false
-	if m.left {
-		for _, other := range m.world.members {
-			m.release = max(m.release, other.release)
-		}
-		m.left = false
-	}
+	m.left = false
 	m.leaveFormerCluster()
 	m.secret = m.world.secret
 	if m.agent != nil && m.namesakeOf == "" {
 		m.world.nemesis.trigger(scenario.Restarting, "", m.name)
 	}
-	m.agent = m.machine.Begin(m.newProcess(), m.release)
+	m.agent = m.machine.Begin(m.newProcess())
 	callAll(&m.onStart)
 }
 
@@ -269,12 +261,6 @@ const stopTakes = time.Second
 // stop shuts the agent down; a leader transfers leadership first. Its job processes keep
 // running.
 func (m *member) stop() { m.shutDown("stopped", false) }
-
-// upgrade shuts the agent down; the next one is of this release.
-func (m *member) upgrade() {
-	m.stop()
-	m.release = store.Version
-}
 
 // leave makes the agent leave the cluster and end. No process outlives that.
 func (m *member) leave() { m.shutDown("left", true) }

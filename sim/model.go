@@ -127,12 +127,12 @@ func (m *modelMachine) Boot(done func(err string)) {
 	})
 }
 
-func (m *modelMachine) Begin(p *Process, release uint32) Agent {
+func (m *modelMachine) Begin(p *Process) Agent {
 	w, name := m.member.world, m.member.name
 	w.net.Down(name) // frames for the previous agent are not for this one
 	w.net.Up(name)
 	w.note(Noted, name, "", nil, "started, incarnation %d", m.incarnation)
-	m.agent = newModelAgent(m.member, m.disk, p, release, m.incarnation)
+	m.agent = newModelAgent(m.member, m.disk, p, m.incarnation)
 	m.agent.lineage = m.lineage
 	m.dir.enter(m.incarnation)
 	if w.knobs[knobTrustCopy] {

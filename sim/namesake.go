@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/process"
@@ -34,7 +33,6 @@ func (w *World) newNamesake(name string, of *member) *member {
 	m := w.newMember(name)
 	m.namesakeOf = of.name
 	m.tags = of.tags
-	m.release = of.release
 	m.remote = of.remote
 	if err := m.setUp(); err != nil {
 		panic("sim: " + err.Error())
@@ -117,12 +115,10 @@ func (l *modelAgent) accepts(endpoint string, e *orrerypb.Envelope) bool {
 
 // claimName gives a namesake the name that it asks for, once most members that run consider its owner failed or left.
 //
-// It keeps the name of a server, because the model of raft cannot start without a log. It also keeps those of a
-// cluster with an older release, which would run jobs twice.
+// It keeps the name of a server, because the model of raft cannot start without a log.
 func (w *World) claimName(namesake *member) {
 	owner, free := w.named[namesake.namesakeOf], 0
-	if owner.server || !feature.Has(owner.release, feature.Lineage) ||
-		!feature.Has(w.replica.Meta().GetVersion(), feature.Orphans) {
+	if owner.server {
 		return
 	}
 	for _, m := range w.members {

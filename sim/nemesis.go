@@ -6,11 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 	"github.com/orrery-scheduler/orrery/sim/script"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // nemesis applies the faults of the scenario to the simulated world. It is the [script.Executor] of its
@@ -35,13 +33,6 @@ func newNemesis(w *World) *nemesis {
 	for _, f := range w.scenario.Faults {
 		n.AddFault(f, stream("nemesis/"+f.String()))
 	}
-	for _, m := range w.members {
-		m.release = n.firstRelease()
-		if m.remote != nil && (!feature.Has(m.release, feature.Workers) || m.remote.mayBeReleased()) {
-			m.release = store.Version // the earlier one cannot dial, or cannot apply again
-		}
-	}
-	w.history.Upgrade = n.firstRelease() != store.Version
 	for _, s := range w.scenario.Steps {
 		n.AddStep(s, stream(stepStream(s)), n.take)
 	}
@@ -100,7 +91,7 @@ func (x executor) Record(f scenario.Fault, members []string) (end func()) {
 // actions maps verbs to what they do to a member.
 var actions = map[scenario.Verb]func(*member){
 	scenario.Pause: (*member).pause, scenario.Crash: (*member).crash, scenario.PowerLoss: (*member).losePower,
-	scenario.Leave: (*member).leave, scenario.Upgrade: (*member).upgrade,
+	scenario.Leave: (*member).leave, scenario.Upgrade: (*member).stop,
 	scenario.Resume: (*member).resume, scenario.Restart: (*member).start, scenario.Rejoin: (*member).start,
 }
 

@@ -53,9 +53,6 @@ func Check(s *scenario.Scenario) error {
 	if err := script.CheckJobs(s); err != nil {
 		return err
 	}
-	if err := checkUpgradeFrom(s); err != nil {
-		return err
-	}
 	known, probes := KnobNames(), Probes()
 	var errs []error
 	for _, k := range s.Knobs {

@@ -1,9 +1,7 @@
 package sim
 
 import (
-	"maps"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -41,26 +39,6 @@ at 10s backfill past dates 2026-01-02`), 1, Options{})
 	}
 	if diff := cmp.Diff(want, firstDates(r)); diff != "" || !r.Kept {
 		t.Errorf("kept: %v; dates (-want +got):\n%s", r.Kept, diff)
-	}
-}
-
-// TestDatesAreSetUpAfterTheUpgrade checks that only the jobs that need the new release wait for it.
-func TestDatesAreSetUpAfterTheUpgrade(t *testing.T) {
-	r := run(t, load(t, `members 3 servers
-lasts 1m
-calendar holidays 12-25
-job dated cron "*/5 * * * * *" days except holidays
-job child after dated
-job plain every 5s
-at 30s upgrade all`), 1, Options{})
-	late := map[string]bool{}
-	for _, p := range r.History.Processes {
-		if _, seen := late[p.Job]; !seen {
-			late[p.Job] = p.Started > 30*time.Second
-		}
-	}
-	if want := map[string]bool{"dated": true, "child": true, "plain": false}; !maps.Equal(late, want) || !r.Kept {
-		t.Errorf("kept: %v; started after the upgrade: %v, want %v", r.Kept, late, want)
 	}
 }
 

@@ -16,8 +16,6 @@ func TestAnySequenceWithApprovalsKeepsTheInvariants(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := newMachine(t)
 		defer m.close()
-		m.upgrade(t)
-		m.raise(t)
 		for range 60 {
 			e := m.entry(t)
 			for _, command := range e.Commands {

@@ -179,14 +179,6 @@ func TestATimeWithoutHistoryIsOneGap(t *testing.T) {
 	s.wantWritten("no_history shop/a 3 1s..3s", "no_history shop/a 1 4s..4s", "a 5 succeeded")
 }
 
-func TestAnUpgradeNamesTheTimeWithoutHistory(t *testing.T) {
-	s := &storing{archiving: newArchiving(t, "set-archive s3://one", "put a"+noHistory)}
-	s.ran("a", "a")
-	s.wantWritten()
-	s.do(t, "raise-version 8")
-	s.wantWritten("no_history */a 0 ..2s")
-}
-
 func TestWhatLeavesTheStateWithoutAnArchiveIsAGap(t *testing.T) {
 	s := newStoring(t, "put a history=1 by=ann", "put whole")
 	forgetAudit := func() {

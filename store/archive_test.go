@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/access"
-	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -31,7 +30,6 @@ func newArchiving(t *testing.T, lines ...string) archiving {
 		}
 		_ = s.state.Close()
 	})
-	s.do(t, "raise-version 7")
 	s.do(t, lines...)
 	return s
 }
@@ -131,7 +129,7 @@ func TestArchiveDropsOnlyWhatWasWritten(t *testing.T) {
 	s.report(name, "s3://former", "")
 	s.report(name, "s3://one", strings.Repeat("ü", 1000))
 	a := s.state.Meta().Archive
-	if a.Rows != 2 || a.Failures != 1 || a.FailingNs != ns(90*time.Second) || len(a.Error) != archive.MaxErrorBytes {
+	if a.Rows != 4 || a.Failures != 1 || a.FailingNs != ns(90*time.Second) || len(a.Error) != archive.MaxErrorBytes {
 		t.Errorf("after a failure and two stale reports: %v", a)
 	}
 	s.report(name, "s3://one", "")
@@ -139,7 +137,7 @@ func TestArchiveDropsOnlyWhatWasWritten(t *testing.T) {
 	if a := s.state.Meta().Archive; a.Error != "" || a.Failures != 0 {
 		t.Errorf("after the success: %v", a)
 	}
-	s.wantFiles("01/01: a 2 succeeded")
+	s.wantFiles("01/01: accepted a, a 2 succeeded")
 }
 
 func TestSealedRowsNeverChange(t *testing.T) {
@@ -154,7 +152,7 @@ func TestSealedRowsNeverChange(t *testing.T) {
 	s.wantFiles("01/01: a 2 skips", "01/01: a 4 skips")
 }
 
-func TestALateResultIsArchivedOnTheDayOfTheEnd(t *testing.T) {
+func TestALateSuccessIsArchivedOnTheDayOfItsNewEnd(t *testing.T) {
 	s := newArchiving(t, "put a", "put b", "run a", "assign 1 on=m1")
 	s.set("s3://one")
 	s.do(t, "lost 1")
@@ -162,7 +160,7 @@ func TestALateResultIsArchivedOnTheDayOfTheEnd(t *testing.T) {
 	s.do(t, "at 25h")
 	s.succeed("b")
 	s.do(t, "done 1 ok")
-	s.wantFiles("01/02: b 2 succeeded", "01/01: a 1 lost")
+	s.wantFiles("01/02: accepted b, b 2 succeeded, a 1 succeeded")
 }
 
 func TestAFullOutboxNamesItsGaps(t *testing.T) {
@@ -181,7 +179,7 @@ func TestAFullOutboxNamesItsGaps(t *testing.T) {
 		}
 	}
 	dropped, files := s.state.Meta().Archive.Dropped, s.drain()
-	want := []string{"01/01: a 1 succeeded", "01/01: gap of 10", "01/02: gap of 10", "01/03: gap of 10"}
+	want := []string{"01/01: accepted a, a 1 succeeded", "01/01: gap of 10", "01/02: gap of 10", "01/03: gap of 10"}
 	if len(files) != 5 || !slices.Equal(files[:4], want) {
 		t.Fatalf("the files are %q", files)
 	}
@@ -200,10 +198,10 @@ func TestSettingAnArchiveCopiesTheHistory(t *testing.T) {
 	s.succeed("a")
 	s.set("s3://one")
 	s.succeed("a")
-	s.wantFiles("01/02: a 3 succeeded", "01/01: a 1 succeeded", "01/02: a 2 succeeded", "01/01: create_job")
+	s.wantFiles("01/02: accepted a, a 3 succeeded", "01/01: a 1 succeeded", "01/02: a 2 succeeded", "01/01: create_job")
 
 	s.succeed("a")
-	if dropped := s.set("").Rows; dropped != 1 {
+	if dropped := s.set("").Rows; dropped != 2 {
 		t.Errorf("turning it off dropped %d rows", dropped)
 	}
 	s.succeed("a")
@@ -214,7 +212,7 @@ func TestSettingAnArchiveCopiesTheHistory(t *testing.T) {
 	s.seal()
 	s.set("s3://two")
 	s.wantFiles(
-		"01/02: a 6 succeeded",
+		"01/02: accepted a, a 6 succeeded",
 		"01/01: a 1 succeeded",
 		"01/02: a 2 succeeded, a 3 succeeded, a 4 succeeded, a 5 succeeded",
 		"01/01: create_job",
@@ -262,7 +260,8 @@ func TestTheArchiveGetsNoSecretsAndNoJobWithoutHistory(t *testing.T) {
 	})
 	s.do(t, "work 2 ok")
 	rows := s.list(nil, &orrerypb.ListArchiveRowsRequest{}).ArchiveRows
-	if describeRows(rows) != "a 2 succeeded" || strings.Contains(records.Encode(rows[0]), "ciphertext") {
+	hasSecret := func(row *orrerypb.ArchiveRow) bool { return strings.Contains(records.Encode(row), "ciphertext") }
+	if !strings.HasPrefix(describeRows(rows), "a 2 succeeded") || slices.ContainsFunc(rows, hasSecret) {
 		t.Fatalf("the rows are %v", rows)
 	}
 	if values := rows[0].GetExecution().Values; len(values) != 2 || values[0].Value != "42" || values[1].Name != "pin" {
@@ -334,13 +333,7 @@ func TestRestoreKeepsTheArchive(t *testing.T) {
 	}
 }
 
-func TestAnArchiveNeedsVersion7AndAnAdmin(t *testing.T) {
-	old := archiving{newScript(), t}
-	defer old.state.Close()
-	old.do(t, "raise-version 6")
-	if answer := old.set("s3://one"); check.Code(answer.Code) != check.Conflict {
-		t.Errorf("at version 6: %v", answer)
-	}
+func TestAnArchiveNeedsAnAdmin(t *testing.T) {
 	s := newArchiving(t)
 	set := &orrerypb.Command_SetArchive{
 		SetArchive: &orrerypb.SetArchive{Location: &orrerypb.ArchiveLocation{Url: "s3://one"}},
@@ -359,29 +352,27 @@ func TestAnArchiveNeedsVersion7AndAnAdmin(t *testing.T) {
 
 func TestTheFirstFailureAfterAFlushIsAudited(t *testing.T) {
 	const url = "s3://history"
-	for version, audited := range map[int]int{8: 0, 9: 1} {
-		s := newArchiving(t, fmt.Sprint("raise-version ", version))
-		flush := func() {
-			s.apply(&orrerypb.Command{
-				Author: &orrerypb.Author{Who: "ann", Admin: true},
-				Body:   &orrerypb.Command_FlushArchive{FlushArchive: &orrerypb.FlushArchive{}},
-			})
-		}
-		failsTwice := func(when string, want int) {
-			before := s.state.Meta().LastAudit
-			s.report(s.seal(), url, "the bucket is full")
-			s.report(s.seal(), url, "the bucket is full")
-			if got := int(s.state.Meta().LastAudit - before); got != want {
-				t.Errorf("version %d, %s: %d audit entries, want %d", version, when, got, want)
-			}
-		}
-		s.set(url)
-		flush()
-		s.drain()
-		s.do(t, "put a")
-		s.succeed("a")
-		failsTwice("after a good flush", 0)
-		flush()
-		failsTwice("during a flush", audited)
+	s := newArchiving(t)
+	flush := func() {
+		s.apply(&orrerypb.Command{
+			Author: &orrerypb.Author{Who: "ann", Admin: true},
+			Body:   &orrerypb.Command_FlushArchive{FlushArchive: &orrerypb.FlushArchive{}},
+		})
 	}
+	failsTwice := func(when string, want int) {
+		before := s.state.Meta().LastAudit
+		s.report(s.seal(), url, "the bucket is full")
+		s.report(s.seal(), url, "the bucket is full")
+		if got := int(s.state.Meta().LastAudit - before); got != want {
+			t.Errorf("%s: %d audit entries, want %d", when, got, want)
+		}
+	}
+	s.set(url)
+	flush()
+	s.drain()
+	s.do(t, "put a")
+	s.succeed("a")
+	failsTwice("after a good flush", 0)
+	flush()
+	failsTwice("during a flush", 1)
 }

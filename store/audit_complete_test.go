@@ -24,7 +24,6 @@ func TestTheAuditLogKnowsSinceWhenItIsComplete(t *testing.T) {
 		"the time has stepped": {times: []time.Duration{1, 3, 2, 4}, orderedFrom: 4},
 	} {
 		s := newState(t)
-		s.Apply(1, 1, entryOf(raising(Version)))
 		for i, at := range c.times {
 			s.Apply(uint64(i+2), 1, entryOf(noting(at, "")))
 		}

@@ -23,7 +23,6 @@ func noting(at time.Duration, about string) *orrerypb.Command {
 // The number of rows is bounded immediately, and their age by retention.
 func TestAuditLogIsBounded(t *testing.T) {
 	s := newState(t)
-	s.Apply(1, 1, entryOf(raising(Version)))
 	notes := make([]*orrerypb.Command, audit.MaxRows+2)
 	for i := range notes {
 		notes[i] = noting(time.Duration(i), "")
@@ -48,7 +47,6 @@ func TestAuditLogIsBounded(t *testing.T) {
 func TestAuditLogSurvivesRestore(t *testing.T) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
-	s.run("raise-version 3")
 	s.run("note leave about=both by=ann")
 	older := written(s.state, 1000)
 	s.run("at 5s")
@@ -56,7 +54,6 @@ func TestAuditLogSurvivesRestore(t *testing.T) {
 
 	other := newScript()
 	defer func() { _ = other.state.Close() }()
-	other.run("raise-version 3")
 	other.run("at 3s")
 	other.run("note leave about=elsewhere by=bob")
 
@@ -66,7 +63,6 @@ func TestAuditLogSurvivesRestore(t *testing.T) {
 	}{
 		"an older state":          {older, []string{"both", "now"}},
 		"that of another cluster": {written(other.state, 1000), []string{"both", "elsewhere", "now"}},
-		"one of a former release": {written(randomHistory(t, 1).state, 1000), []string{"both", "now"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			replaced, err := ReadReplaced(bytes.NewReader(written(s.state, 1000)))
@@ -91,7 +87,7 @@ func TestAuditLogSurvivesRestore(t *testing.T) {
 			}
 			got.Apply(51, 2, &orrerypb.Entry{
 				Term:     2,
-				Commands: []*orrerypb.Command{raising(Version), noting(time.Minute, "next")},
+				Commands: []*orrerypb.Command{noting(time.Minute, "next")},
 			})
 			var about []string
 			ids := map[uint64]bool{}
@@ -111,7 +107,6 @@ func TestAuditLogSurvivesRestore(t *testing.T) {
 // BenchmarkPutAsked is BenchmarkPut with a row for each write.
 func BenchmarkPutAsked(b *testing.B) {
 	s := filled(b, fleet)
-	s.Apply(s.Index()+1, 1, entryOf(raising(Version)))
 	b.ReportAllocs()
 	i := fleet
 	for b.Loop() {
@@ -125,7 +120,6 @@ func BenchmarkPutAsked(b *testing.B) {
 // The state keeps no more secrets than it can hold in memory and in a snapshot.
 func TestSecretsAreBounded(t *testing.T) {
 	s := newState(t)
-	s.Apply(1, 1, entryOf(raising(Version)))
 	set := func(i int) *orrerypb.Answer {
 		answers, _ := s.Apply(s.Index()+1, 1, entryOf(&orrerypb.Command{
 			Body: &orrerypb.Command_PutSecret{PutSecret: &orrerypb.PutSecret{Name: fmt.Sprint(i), Sealed: []byte{1}}},

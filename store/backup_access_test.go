@@ -106,24 +106,3 @@ func TestTheCallerOfARestoreStaysAnAdmin(t *testing.T) {
 		}
 	}
 }
-
-func TestARestoreByAnOldClient(t *testing.T) {
-	r, own := guarded(t)
-	r.with.Access = restore.AccessByUse
-
-	staging, ours := withAdmins(t, "staging", "set-secret db value=staging")
-	got, plan := r.into("NEW", staging)
-	wantLines(t, adminsAfter(got, staging, ours), "login", "pipeline", "proxy", "token")
-	wantLines(t, linesWith(plan, "secret db"), "revert secret db")
-
-	_, plan = r.into("NEW", scripted(t, "put hello", "delete hello"))
-	wantLines(t, linesWith(plan, "token"), "drop token shop/ci,shop/leaked not_in_cluster")
-
-	_, plan = r.into("OLD", own)
-	wantLines(t, linesWith(plan, "secret"),
-		"drop secret unused-hook revoked", "revive secret mail", "revert secret db", "keep secret hook")
-
-	r.readArchive(own)
-	_, plan = r.into("NEW", scripted(t))
-	wantLines(t, linesWith(plan, "token"), "drop token shop/leaked revoked", "revive token shop/ci")
-}

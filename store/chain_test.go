@@ -71,7 +71,7 @@ func TestADeletedJobHasNoChildren(t *testing.T) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
 	for _, line := range []string{
-		"raise-version 6", "put a", "run a", "assign 1 on=m1", "delete a", "put a", "put b needs=a", "done 1 ok",
+		"put a", "run a", "assign 1 on=m1", "delete a", "put a", "put b needs=a", "done 1 ok",
 	} {
 		s.run(line)
 	}

@@ -135,21 +135,3 @@ func TestNoDefaultStandsInForAResultAmongVeryManyNames(t *testing.T) {
 		}
 	}
 }
-
-func TestAJobOfAnEarlierReleaseStillGetsStderrAsOutput(t *testing.T) {
-	s := newScript()
-	defer func() { _ = s.state.Close() }()
-	s.do(t, "raise-version 7", "put a", "put old needs=a params=output:none", fmt.Sprint("raise-version ", Version))
-	s.do(t, "put new needs=a params=output:none", "run a")
-	s.workSlot(1, 0, 1, &orrerypb.Result{
-		Succeeded: true, Output: []byte("noise 7"), Handed: &orrerypb.Handed{Stdout: []byte("7")},
-	})
-	s.do(t, "chain 1 old", "chain 1 new")
-	for id, want := range map[uint64]string{2: "noise 7", 3: "7"} {
-		x := s.wholeExecution(id)
-		def, _ := s.state.InForce(x.JobName)
-		if values, err := ValuesOf(&def.Job, x); err != nil || values[0].Text != want {
-			t.Errorf("%s has %v, %v; want %q", x.JobName, values, err, want)
-		}
-	}
-}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 
 	"github.com/orrery-scheduler/orrery/internal/access"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
@@ -68,23 +67,20 @@ func applyOnce(tx *txn.Tx, command *orrerypb.Command) *orrerypb.Answer {
 			return answer
 		}
 	}
-	answer := runCommand(tx, asProposed(tx.State, command))
+	answer := runCommand(tx, command)
 	if repeatable {
 		requests.Remember(&tx.Context, tx.State.Teams(), command.IssuedNs, answer)
 	}
-	if command.Author != nil && tx.Has(feature.AuditMoves) && tx.Rights.May(access.RoleRead, tx.Scope) {
+	if command.Author != nil && tx.Rights.May(access.RoleRead, tx.Scope) {
 		answer.Scope = tx.Scope
 	}
 	return answer
 }
 
-// runCommand takes a command through the steps that all commands share. It checks the state's version, the author's
-// rights and the revision, applies the command, and adds a row to the audit log if the state has changed.
+// runCommand takes a command through the steps that all commands share. It checks the author's rights and the revision,
+// applies the command, and adds a row to the audit log if the state has changed.
 func runCommand(tx *txn.Tx, command *orrerypb.Command) *orrerypb.Answer {
 	row, body := commands.Find(command)
-	if refused := requireFeature(tx, neededFeature(tx.State, row, body)); refused != nil {
-		return refused
-	}
 	if refused := tx.Authorize(row, body); refused != nil {
 		return refused
 	}
@@ -103,7 +99,6 @@ func runCommand(tx *txn.Tx, command *orrerypb.Command) *orrerypb.Answer {
 		return answer
 	}
 	answer.Index = tx.Index
-	upgrade.ResolveDropped(tx, command)
 	if !tx.IsAudited() {
 		return answer
 	}

@@ -35,12 +35,8 @@ func TestEveryCommandIsDeclared_golden(t *testing.T) {
 			continue
 		}
 		row, _ := commands.Find(command)
-		if got := NeedsVersion(command); got != row.Since.Version() || got > Version {
-			t.Errorf("%s without fields needs version %d, and its row says %d", field.Name(), got, row.Since.Version())
-		}
 		sender := pick.If(row.AdminOnly, "admin", "by role")
-		fmt.Fprintf(&text, "%-20s version %d   %-9s %s\n",
-			field.Name(), row.Since.Version(), sender, exemptions[row.NoAudit])
+		fmt.Fprintf(&text, "%-20s %-9s %s\n", field.Name(), sender, exemptions[row.NoAudit])
 	}
 	const path = "testdata/commands.golden"
 	if *update {

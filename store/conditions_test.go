@@ -21,16 +21,14 @@ const chainHead = "put a params=customer:0\n put master\n put b needs=a "
 func TestAnOwedRunGivesWayOnlyToTheSameWork(t *testing.T) {
 	for _, keys := range []string{"waits=master", "overlap=skip", "overlap=replace", "overlap=queue", "max_parallel=1"} {
 		for name, test := range map[string]struct {
-			version   int
 			customers string
 			drops     bool
 		}{
-			"other work":    {8, "x y z", false},
-			"the same work": {8, "x x x", true},
-			"version 7":     {7, "x y z", true},
+			"other work":    {"x y z", false},
+			"the same work": {"x x x", true},
 		} {
 			t.Run(keys+"/"+name, func(t *testing.T) {
-				commands := fmt.Sprintf("raise-version %d\n %s%s\n", test.version, chainHead, keys)
+				commands := chainHead + keys + "\n"
 				for i, customer := range strings.Fields(test.customers) {
 					commands += chainFor(i+1, customer)
 				}
@@ -46,7 +44,7 @@ func TestAnOwedRunGivesWayOnlyToTheSameWork(t *testing.T) {
 
 func TestTheOwedRunsThatWaitAreBounded_heavy(t *testing.T) {
 	heavytest.Only(t)
-	commands := "raise-version 8\n " + chainHead + "waits=master\n"
+	commands := chainHead + "waits=master\n"
 	for n := 1; n <= gate.MaxOwed+1; n++ {
 		commands += chainFor(n, n)
 	}
@@ -58,16 +56,8 @@ func TestTheOwedRunsThatWaitAreBounded_heavy(t *testing.T) {
 	}
 }
 
-func TestAReleaseFromBeforeAnUpgradeStillWaivesEverything(t *testing.T) {
-	printed, wrong := runCommands(t, "raise-version 7\n "+chainHead+"waits=master\n"+chainFor(1, "x")+
-		"release 2\n raise-version 8\n disable b\n assign 2 on=m1")
-	if wrong != nil || !strings.Contains(printed, "attempt_assigned b") {
-		t.Errorf("%v, after\n%s", wrong, printed)
-	}
-}
-
 func TestAFanOutDoesNotStartAfterItsStartDeadline(t *testing.T) {
-	printed, wrong := runCommands(t, "raise-version 8\n put a shards=2 start_deadline=1m\n run a\n at 2m\n assign 1 on=m1")
+	printed, wrong := runCommands(t, "put a shards=2 start_deadline=1m\n run a\n at 2m\n assign 1 on=m1")
 	if wrong != nil || strings.Contains(printed, "attempt_assigned") || !strings.Contains(printed, "missed a") {
 		t.Errorf("%v, after\n%s", wrong, printed)
 	}

@@ -12,9 +12,6 @@ import (
 
 func TestOnlyOneOfTwoChangesReplacesTheSameSettings(t *testing.T) {
 	c := some(t)
-	c.do(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{
-		RaiseVersion: &orrerypb.RaiseVersion{Version: c.s.Offers()},
-	}})
 	read := wire.FromConfig(c.s.Config())
 	set := func(zone string) check.Code {
 		change := &orrerypb.SetClusterConfig{Config: &orrerypb.ClusterConfig{Zone: zone}, Replaces: read}
@@ -30,9 +27,6 @@ func TestOnlyOneOfTwoChangesReplacesTheSameSettings(t *testing.T) {
 
 func TestTheStateKeepsTheLatestReportsOfServers(t *testing.T) {
 	c := some(t)
-	c.do(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{
-		RaiseVersion: &orrerypb.RaiseVersion{Version: c.s.Offers()},
-	}})
 	zoneSet := c.s.data.Meta.ZoneSet
 	for i := range 80 {
 		server := pick.If(i%2 == 0, "stays", strconv.Itoa(i))

@@ -1,15 +1,11 @@
 package store
 
 import (
-	"bytes"
 	"fmt"
 	"testing"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
@@ -75,25 +71,5 @@ func TestTheCostOfALostAttemptCountsOnce(t *testing.T) {
 			t.Errorf("%s: the attempt is %v", reason, a)
 		}
 		expectCost(t, string(reason), slot.Cost, 1, 50)
-	}
-}
-
-// To an older server the cost is an unknown field. Its state must not differ from that of a newer one.
-func TestACostLeavesTheStatesOfMixedReleasesEqual(t *testing.T) {
-	stateAfter := func(result *orrerypb.Result) []byte {
-		s := newScript()
-		defer s.state.Close()
-		s.runAll(fmt.Sprint("raise-version ", feature.Costs.Version()-1), "put a each=x", "run a")
-		result.Results = map[string]string{"n": "1"}
-		s.workSlot(1, 0, 1, result)
-		expectCost(t, "the attempt", facts.LastAttempt(s.wholeExecution(1).Slots[0]).Result.Cost, 1, 50)
-		expectJobCost(t, s, 0, 0)
-		return written(s.state, 100)
-	}
-	field, _ := proto.Marshal(costing(50, false))
-	unknown := &orrerypb.Result{Succeeded: true}
-	unknown.ProtoReflect().SetUnknown(field)
-	if !bytes.Equal(stateAfter(costing(50, true)), stateAfter(unknown)) {
-		t.Error("the states differ")
 	}
 }

@@ -61,7 +61,7 @@ func (s *State) NextDues(after job.UID, limit int) (found []NextDue, last job.UI
 }
 
 // FollowsZones reports whether the next due times of all jobs were computed with the given release of the time zone
-// database. It also returns true if the state's version is too old to record the release.
+// database.
 func (s *State) FollowsZones(release string) bool { return leader.FollowsZones(&s.data, release) }
 
 // Walk is one page of the jobs whose next due times must be computed again, because a named definition that affects

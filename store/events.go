@@ -2,7 +2,7 @@ package store
 
 import "github.com/orrery-scheduler/orrery/store/internal/event"
 
-// The values of Event.kind. With [EventWriteDropped], the list is complete.
+// The values of Event.kind.
 //
 // Every event has the index of its log entry, its position among the events of that entry, and a timestamp. An event
 // about a job also has the job's name, uid, version and scope, and an event about an execution has the execution's
@@ -107,7 +107,3 @@ const (
 	// A command hit a bug, and had no effect.
 	EventCommandPanicked = event.CommandPanicked
 )
-
-// EventWriteDropped reports that a write of a job was confirmed to its client but is missing from the state; see
-// [State.DroppedWrites]. The event has the time of the write. Only servers that replay the write emit it.
-const EventWriteDropped = event.WriteDropped

@@ -26,7 +26,7 @@ func turnsScript(t *testing.T, lines ...string) *script {
 		}
 		_ = s.state.Close()
 	})
-	s.runAll(append([]string{fmt.Sprint("raise-version ", Version)}, lines...)...)
+	s.runAll(lines...)
 	return s
 }
 
@@ -73,7 +73,7 @@ func TestAnAttemptLearnsWhetherItsResultsMayBeTaken(t *testing.T) {
 		"put b needs=a each_from=a.output": false,
 		"put b needs=a":                    false,
 	} {
-		s := turnsScript(t, "raise-version 9", "put a", child, "run a", "assign 1 on=m1")
+		s := turnsScript(t, "put a", child, "run a", "assign 1 on=m1")
 		if got := s.wholeExecution(1).HandOver.GetTaken(); got != want {
 			t.Errorf("%s: %v, want %v", child, got, want)
 		}
@@ -217,7 +217,7 @@ func TestAnySequenceOfTurnsKeepsTheInvariants(t *testing.T) {
 				),
 			}, " ")
 		}
-		s.runAll("raise-version 7", "resource db 2", "put root", put()+" needs=root", "put b needs=a:always")
+		s.runAll("resource db 2", "put root", put()+" needs=root", "put b needs=a:always")
 		succeeded := map[string]bool{}
 		for range 60 {
 			id := max(1, int(s.state.Meta().LastExecution)-rapid.IntRange(0, 1).Draw(t, "older"))

@@ -14,7 +14,6 @@ import (
 func machines(t *testing.T, jobs ...job.Job) *script {
 	s := newScript()
 	t.Cleanup(func() { _ = s.state.Close() })
-	s.run("raise-version 3")
 	for _, job := range jobs {
 		job.Executor = "shell"
 		s.propose(&orrerypb.Entry{
@@ -40,7 +39,7 @@ func TestBootRunsJobsOnceOnItsMember(t *testing.T) {
 		t.Errorf("repeated: %s", got)
 	}
 	if got := s.run("boot m2 one a b"); !strings.Contains(got, "a 3.0.1 fence 3 on m2") ||
-		!strings.Contains(got, "skipped b 4 skipped (overlap) because of 2") {
+		!strings.Contains(got, "execution_created b 4") || strings.Contains(got, "attempt_assigned b") { // it waits for the first
 		t.Errorf("on another machine: %s", got)
 	}
 	if got := s.run("boot m1 two a"); !strings.Contains(got, "a 5.0.1 fence 4 on m1") {
@@ -78,13 +77,5 @@ func TestNewStarts(t *testing.T) {
 	if news, jobs, noted := s.state.NewStarts(map[string]string{"m1": "one"}); len(news)+len(jobs) != 0 ||
 		!slices.Equal(noted, []string{"m1"}) {
 		t.Errorf("without news and with m3 gone: %v, %v, %v", news, jobs, noted)
-	}
-}
-
-func TestNoBootsBeforeVersion3(t *testing.T) {
-	s := newScript()
-	defer func() { _ = s.state.Close() }()
-	if news, _, _ := s.state.NewStarts(map[string]string{"m1": "one"}); len(news) != 0 {
-		t.Errorf("news %v in a state that cannot take them", news)
 	}
 }

@@ -5,27 +5,12 @@ import (
 	"time"
 )
 
-func TestTheFiresOfAnOlderVersionAreKnown(t *testing.T) {
-	s := newScript()
-	defer s.state.Close()
-	for _, line := range []string{
-		"raise-version 6", "put a next=10s", "at 1h", "fire a skip=10s..59m50s fires=1h next=1h10s",
-		"raise-version 7", "set-clock by=-1h", "at 0s", "move a due=1h10s next=10s",
-	} {
-		s.run(line)
-	}
-	_, j := s.state.InForce("a")
-	if !HasFired(j, ns(time.Hour)) || HasFired(j, ns(10*time.Second)) || j.GetNextNs() != ns(10*time.Second) {
-		t.Errorf("the job is %v", j)
-	}
-}
-
 func TestARestoreKeepsEarlyRuns(t *testing.T) {
 	saved, replaced := newScript(), newScript()
 	defer saved.state.Close()
 	defer replaced.state.Close()
 	for i, line := range []string{
-		"raise-version 7", "put a schedule=@hourly next=1h", "at 1h",
+		"put a schedule=@hourly next=1h", "at 1h",
 		"fire a fires=1h next=2h", "set-clock by=-30m", "at 30m", "move a due=2h next=2h",
 	} {
 		replaced.run(line)

@@ -1,14 +1,8 @@
 package store
 
-import "github.com/orrery-scheduler/orrery/internal/feature"
-
 // Hash returns a hash of all records. It is equal on all servers that have applied the same entries, and 0 for the
 // empty state.
 func (s *State) Hash() uint64 { return s.data.KV.Hash() }
-
-// Compares reports whether the state's version is one at which all servers compare their hashes, to detect a state that
-// has diverged.
-func (s *State) Compares() bool { return s.data.Has(feature.Compare) }
 
 // hashesKept is the number of recent entries for which a state remembers its hash. It covers a few seconds of the
 // busiest log, and more entries than a server can lag before it is reported as behind.

@@ -10,7 +10,7 @@ import (
 func TestARequestDuringARecomputationOfDueTimesIsNotOverwritten(t *testing.T) {
 	s := newScript()
 	defer s.state.Close()
-	s.do(t, "raise-version 9", "put a next=10s", "at 1h", "fire a fires=10s next=1h10s", "set-clock by=-59m", "at 1m")
+	s.do(t, "put a next=10s", "at 1h", "fire a fires=10s next=1h10s", "set-clock by=-59m", "at 1m")
 	begun := s.state.Meta().HeadsWanted
 	s.do(t, "at 1h", "put b next=2h", "set-clock by=-59m", "at 1m")
 	completes := func(of uint64) bool {

@@ -25,7 +25,6 @@ func TestNextDuesRespectsLimit(t *testing.T) {
 	if found, last := s.state.NextDues(4, 2); len(found) != 1 || last != 0 {
 		t.Errorf("of the last %d are due, up to %d", len(found), last)
 	}
-	s.run("raise-version 4")
 	s.run("move c due=10s next=15s")
 	if found, _ := s.state.NextDues(2, 3); len(found) != 2 || !found[0].Moved || found[1].Moved {
 		t.Errorf("after the first was moved: %+v", found)

@@ -43,7 +43,6 @@ func leaveItems(s *script, n int) []string {
 	for i := range names {
 		names[i] = fmt.Sprint("customer-", i)
 	}
-	s.run("raise-version 9")
 	s.run("put export each=" + strings.Join(names, ","))
 	s.run("put invoice needs=export each_from=export")
 	s.run("run export")

@@ -4,21 +4,18 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 func TestTheLimitOfJobsRefusesOnlyGrowth(t *testing.T) {
 	s := newScript()
 	defer s.state.Close()
-	s.state.data.MaxJobs = 2
-	s.run(fmt.Sprint("raise-version ", feature.JobLimit.Version()-1))
 	for _, name := range []string{"a", "b", "c"} {
 		begins(t, s.run("put "+name), "done")
 	}
 	s.wantFills(t, nil, "")
 
-	s.run(fmt.Sprint("raise-version ", feature.JobLimit.Version()))
+	s.state.data.MaxJobs = 2 // as after an upgrade from a release without the limit
 	begins(t, s.run("put d"), "conflict: the cluster would have 4 jobs, and may have 2; delete some")
 	begins(t, s.run("put a retries=1"), "done")
 	s.wantFills(t, nil, " jobs 3/2 exhausted")

@@ -81,7 +81,6 @@ func TestAListIsWrittenAsAWhole(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newScript()
 			defer s.state.Close()
-			s.run("raise-version 6")
 			for _, line := range test.before {
 				s.run(line)
 			}

@@ -38,11 +38,6 @@ func (s *State) NameOfUID(uid uint64) (name string) { return leader.NameOfUID(&s
 // HadName reports whether a job had the given name before it was renamed. The job's state may be nil.
 func HadName(state *orrerypb.JobState, name string) bool { return facts.HadName(state, name) }
 
-// PredatesRelease1 reports whether a job is known to have been written before release 1.0.0, or has "legacy: true" to
-// be treated as such. The record must come from a query. Checking the job's Legacy field is not enough, because an old
-// job has that flag only if release 1.0.0 changed the meaning of one of its options.
-func PredatesRelease1(record *orrerypb.JobRecord) bool { return facts.PredatesRelease1(record) }
-
 // WritesPausedText is the text of the error that a write of a job gets while writes are paused. The error has the code
 // Unavailable and the mark writes_paused, because retrying only helps after the pause. Clients of Dkron recognize this
 // text.

@@ -10,7 +10,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/backup"
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 )
@@ -28,7 +27,6 @@ func scripted(t *testing.T, lines ...string) *script {
 		}
 		_ = s.state.Close()
 	})
-	s.run(fmt.Sprint("raise-version ", Version))
 	for _, line := range lines {
 		s.run(line)
 	}
@@ -135,13 +133,5 @@ func TestARestoreKeepsNamedPauses(t *testing.T) {
 	got := fmt.Sprint(defs.Refs(s.state.data.Catalog, ""))
 	if got != "[calendar/holidays pause/both pause/now pause/old]" || both.Author.GetWho() != "ann" {
 		t.Errorf("there are %s, and %v", got, both)
-	}
-	old := newScript()
-	defer old.state.Close()
-	older := origin.state.data
-	older.Meta = &orrerypb.StateMeta{Version: 7} // a later one raises the backup
-	replaced = backup.WorkOf(&older)
-	if !old.state.Adapt(Raised{Index: 100, Term: 1, Floor: epoch.Add(time.Minute), Work: replaced}).Pauses.Schedule {
-		t.Error("a backup that cannot have named pauses is not paused")
 	}
 }

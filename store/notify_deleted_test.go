@@ -12,22 +12,19 @@ func TestWaitingNotificationsKeepTheLastWebhooksOfADeletedJob(t *testing.T) {
 		last      = "[a http://new/b a http://new/a other http://old/a]"
 	)
 	for name, c := range map[string]struct {
-		version uint32
-		edit    string
-		inList  bool
-		want    string
+		edit   string
+		inList bool
+		want   string
 	}{
-		"a deletion":          {Version, corrected, false, last},
-		"a list":              {Version, corrected, true, last},
-		"before version 9":    {8, corrected, false, former},
-		"in another scope":    {Version, corrected + " scope=shop", false, former},
-		"without a webhook":   {Version, "put a", false, former},
-		"with one for an end": {Version, "put a after=http://new/a", false, "[a http://old/b a http://new/a other http://old/a]"},
+		"a deletion":          {corrected, false, last},
+		"a list":              {corrected, true, last},
+		"in another scope":    {corrected + " scope=shop", false, former},
+		"without a webhook":   {"put a", false, former},
+		"with one for an end": {"put a after=http://new/a", false, "[a http://old/b a http://new/a other http://old/a]"},
 	} {
 		s := newScript()
 		defer s.state.Close()
 		for _, step := range []string{
-			fmt.Sprint("raise-version ", c.version),
 			"put a before=http://old/b after=http://old/a", "run a", "assign 1 on=m1", "done 1 ok",
 			"put other after=http://old/a", "run other", "assign 2 on=m1", "done 2 ok",
 			c.edit,

@@ -2,27 +2,19 @@ package store
 
 import "testing"
 
-func TestMissedRunsAreNotifiedByDefaultFromVersion7(t *testing.T) {
-	for raise, want := range map[string]int{"raise-version 6": 0, "raise-version 7": 2} {
-		s := newScript()
-		defer s.state.Close()
-		for _, step := range []string{
-			raise,
-			"config notify_after=all",
-			"put a start_deadline=10s after=http://h/ next=1m",
-			"at 2m",
-			"fire a fires=1m next=2h",
-		} {
-			s.run(step)
+func TestMissedRunsAreNotifiedByDefault(t *testing.T) {
+	s := newScript()
+	defer s.state.Close()
+	s.runAll(
+		"config notify_after=all", "put a start_deadline=10s after=http://h/ next=1m", "at 2m", "fire a fires=1m next=2h",
+	)
+	missed := 0
+	for _, n := range s.state.Notifications(0, 10) {
+		if n.Kind == NotificationMissed {
+			missed++
 		}
-		missed := 0
-		for _, n := range s.state.Notifications(0, 10) {
-			if n.Kind == NotificationMissed {
-				missed++
-			}
-		}
-		if missed != want {
-			t.Errorf("%s: %d notifications, want %d", raise, missed, want)
-		}
+	}
+	if missed != 2 {
+		t.Errorf("%d notifications, want one for the job's webhook and one for the cluster's", missed)
 	}
 }

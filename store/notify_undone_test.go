@@ -26,31 +26,17 @@ func (s *script) sharedNotifications() (all []string) {
 	return all
 }
 
-// scriptedAt is a script whose state has the given version.
-func scriptedAt(t *testing.T, version int, steps ...string) *script {
-	s := newScript()
-	t.Cleanup(func() { s.state.Close() })
-	s.do(t, fmt.Sprint("raise-version ", version))
-	for _, step := range steps {
-		s.run(step)
-	}
-	return s
-}
-
 func TestOnlyNeverTurnsOffTheNotificationOfAStuckRun(t *testing.T) {
 	for _, c := range []struct {
-		version      int
 		cluster, job string
 		want         []string
 	}{
-		{9, "", "when=failure,recovery", []string{"stuck 6", "after 6 recovery"}},
-		{9, "notify_when=failure,recovery", "", []string{"stuck 6", "after 6 recovery"}},
-		{9, "", "notify=failure", []string{"stuck 6"}},
-		{9, "", "notify=never", nil},
-		{8, "", "when=failure,recovery", []string{"after 6"}},
-		{8, "", "notify=failure", nil},
+		{"", "when=failure,recovery", []string{"stuck 6", "after 6 recovery"}},
+		{"notify_when=failure,recovery", "", []string{"stuck 6", "after 6 recovery"}},
+		{"", "notify=failure", []string{"stuck 6"}},
+		{"", "notify=never", nil},
 	} {
-		s := scriptedAt(t, c.version, "put a", "usually a 1s", "config notify_after=all "+c.cluster, "put a "+c.job,
+		s := scripted(t, "put a", "usually a 1s", "config notify_after=all "+c.cluster, "put a "+c.job,
 			"run a", "assign 6 on=m1", "at 1h")
 		stuck := s.concernsOf(attention.Stuck)[0].Stuck
 		s.send(nil, &orrerypb.Command{Body: &orrerypb.Command_Stuck{Stuck: stuck}})
@@ -60,29 +46,18 @@ func TestOnlyNeverTurnsOffTheNotificationOfAStuckRun(t *testing.T) {
 }
 
 func TestARollThatLeavesMembersOutIsNotified(t *testing.T) {
-	for version, want := range map[int][]string{
-		8: {"after 1", "after 2"},
-		9: {"missed 1 away", "after 1", "after 2 recovery"},
-	} {
-		s := scriptedAt(t, version, "config notify_after=all", "put a everywhere parallel=1",
-			"run a", "assign 1 on=m1 away=m2", "done 1 ok", "retry 1", "assign 2 on=m2", "done 2 ok")
-		wantLines(t, s.sharedNotifications(), want...)
-	}
+	s := scripted(t, "config notify_after=all", "put a everywhere parallel=1",
+		"run a", "assign 1 on=m1 away=m2", "done 1 ok", "retry 1", "assign 2 on=m2", "done 2 ok")
+	wantLines(t, s.sharedNotifications(), "missed 1 away", "after 1", "after 2 recovery")
 }
 
 func TestMarkingAnItemAsDoneIsNoFurtherFailure(t *testing.T) {
-	for version, want := range map[int][]string{
-		8: {"after 1 exit", "after 2 incomplete", "after 3 recovery"},
-		9: {"after 1 exit", "after 3 recovery"},
-	} {
-		s := scriptedAt(t, version, "config notify_after=all", "put a each=x,y parallel=1 stop_after=1",
-			"run a", "work 1 fail")
-		for _, item := range []string{"x", "y"} {
-			repair := &orrerypb.Repair{Execution: 1, Done: true, Items: []string{item}}
-			s.send(nil, &orrerypb.Command{Body: &orrerypb.Command_Repair{Repair: repair}})
-		}
-		wantLines(t, s.sharedNotifications(), want...)
+	s := scripted(t, "config notify_after=all", "put a each=x,y parallel=1 stop_after=1", "run a", "work 1 fail")
+	for _, item := range []string{"x", "y"} {
+		repair := &orrerypb.Repair{Execution: 1, Done: true, Items: []string{item}}
+		s.send(nil, &orrerypb.Command{Body: &orrerypb.Command_Repair{Repair: repair}})
 	}
+	wantLines(t, s.sharedNotifications(), "after 1 exit", "after 3 recovery")
 }
 
 func TestOwedWorkThatOverlapDropsIsNotified(t *testing.T) {

@@ -119,7 +119,6 @@ func (s *script) listedAsUnplaced() bool {
 func waiting(t *testing.T, j job.Job) *script {
 	s := newScript()
 	t.Cleanup(func() { _ = s.state.Close() })
-	s.run("raise-version 3")
 	j.Name = "job"
 	j.Executor = "shell"
 	s.propose(&orrerypb.Entry{

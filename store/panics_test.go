@@ -8,7 +8,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -19,7 +18,6 @@ func TestNoOrdinaryCommandPanics(t *testing.T) {
 		o := &ordinary{machine: &machine{term: 1, now: 1, ends: map[int64]*orrerypb.DayCount{}}}
 		o.use(openState(t))
 		defer func() { _ = o.servers[0].Close() }()
-		o.raise(t, rapid.SampledFrom([]uint32{2, 5, Version}).Draw(t, "version"))
 		t.Repeat(map[string]func(*rapid.T){
 			"":        o.check,
 			"propose": func(t *rapid.T) { o.apply(t, o.entry(t)) },
@@ -30,7 +28,6 @@ func TestNoOrdinaryCommandPanics(t *testing.T) {
 			"end":     o.end,
 			"time":    func(t *rapid.T) { o.now += rapid.Int64Range(-2, 30).Draw(t, "seconds") },
 			"leader":  func(*rapid.T) { o.term++ },
-			"raise":   func(t *rapid.T) { o.raise(t, rapid.SampledFrom([]uint32{5, Version}).Draw(t, "version")) },
 			"restart": o.restart,
 			"back up": func(*rapid.T) { o.backup = written(o.servers[0], 512) },
 			"restore": o.restore,
@@ -44,7 +41,6 @@ func TestARestoreOfAnyWorkKeepsTheInvariants(t *testing.T) {
 		o := &ordinary{machine: &machine{term: 1, now: 1, ends: map[int64]*orrerypb.DayCount{}}}
 		o.use(openState(t))
 		defer func() { _ = o.servers[0].Close() }()
-		o.raise(t, Version)
 		propose := func(t *rapid.T) { o.apply(t, o.entry(t)) }
 		steps := []func(*rapid.T){
 			o.job, o.run, propose, propose, propose,
@@ -95,8 +91,6 @@ func (o *ordinary) apply(t *rapid.T, e *orrerypb.Entry) {
 		}
 	}
 }
-
-func (o *ordinary) raise(t *rapid.T, version uint32) { o.apply(t, o.of(raising(version))) }
 
 // job writes a job that soon forgets its executions, or ends with the first of them.
 func (o *ordinary) job(t *rapid.T) {
@@ -154,7 +148,7 @@ func (o *ordinary) work(t *rapid.T) {
 // histories the others are forgotten at once.
 func (o *ordinary) end(t *rapid.T) {
 	id := o.anyExecution(t)
-	if rapid.Bool().Draw(t, "slow") && feature.Has(o.servers[0].Meta().Version, feature.Alerts) {
+	if rapid.Bool().Draw(t, "slow") {
 		o.apply(t, o.of(&orrerypb.Command{Body: &orrerypb.Command_Slow{Slow: &orrerypb.Slow{Execution: id}}}))
 		return
 	}
@@ -173,23 +167,15 @@ func (o *ordinary) check(t *rapid.T) {
 	}
 }
 
-// restart continues from a snapshot, on a server that offers no more than the state needs.
+// restart continues from a snapshot.
 func (o *ordinary) restart(t *rapid.T) {
-	o.read(t, written(o.servers[0], 512), max(o.servers[0].Meta().Version, 2))
+	o.read(t, written(o.servers[0], 512))
 }
 
-func (o *ordinary) read(t *rapid.T, snapshot []byte, release uint32) {
-	fresh := openAs(t, release)
+func (o *ordinary) read(t *rapid.T, snapshot []byte) {
+	fresh := openState(t)
 	if err := fresh.RestoreAt(o.index, o.term, bytes.NewReader(snapshot)); err != nil {
 		t.Fatal(err)
-	}
-	if release < Version { // and is upgraded
-		newest := openState(t)
-		if err := newest.Restore(bytes.NewReader(written(fresh, 512))); err != nil {
-			t.Fatal(err)
-		}
-		_ = fresh.Close()
-		fresh = newest
 	}
 	_ = o.servers[0].Close()
 	o.use(fresh)
@@ -218,5 +204,5 @@ func (o *ordinary) restore(t *rapid.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	o.read(t, []byte(raised.String()), Version)
+	o.read(t, []byte(raised.String()))
 }

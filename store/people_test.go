@@ -1,17 +1,19 @@
 package store
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/internal/access"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
 // logIn stores a login as a member does, and returns its holder. One of an earlier release has no person.
@@ -21,15 +23,6 @@ func (s *script) logIn(person, name string, groups ...string) *orrerypb.Author {
 
 func (s *script) revokeBy(author *orrerypb.Author, who string) string {
 	return s.send(author, writeToken(&orrerypb.WriteToken{Change: &orrerypb.WriteToken_RevokeBy{RevokeBy: who}}))
-}
-
-// released returns a script whose state has the version before people, and the job a in scope shop.
-func released(t *testing.T) *script {
-	s := newScript()
-	t.Cleanup(func() { s.state.Close() })
-	s.run(fmt.Sprint("raise-version ", feature.People.Version()-1))
-	s.run("put a scope=shop")
-	return s
 }
 
 func TestWhatAnEntryWithAnAtSignMatches(t *testing.T) {
@@ -47,13 +40,13 @@ func TestWhatAnEntryWithAnAtSignMatches(t *testing.T) {
 		"and does not spread":        {before: "y@example.com", after: x, person: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := released(t)
+			s := scripted(t, "put a scope=shop")
 			s.define("shop", slices.DeleteFunc([]string{c.before}, func(e string) bool { return e == "" })...)
+			s.forgetAddresses("shop")
 			holders := map[*orrerypb.Author]bool{
 				s.logIn("", x, x): c.person,
 				s.logIn("", "eve@example.com", x, "eve@example.com"): c.group,
 			}
-			s.run(fmt.Sprint("raise-version ", Version))
 			if c.after != "" {
 				s.define("shop", c.after, "others")
 			}
@@ -73,18 +66,6 @@ func TestWhatAnEntryWithAnAtSignMatches(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestPeopleAreNamesUntilAllServersAreUpgraded(t *testing.T) {
-	s := released(t)
-	s.define("shop", "x@example.com", "devs")
-	begins(t, s.as(s.logIn("i#m", "m", "x@example.com"), "run a"), "done")
-	begins(t, s.as(s.logIn("i#n", "n", "group:x@example.com"), "run a"), "not_found")
-	older := s.logIn("i#a", "ann", "devs")
-	s.logIn("i#a", "anna")
-	begins(t, s.revokeBy(nil, "anna"), "done")
-	begins(t, s.as(older, "run a"), "done")
-	begins(t, s.as(&orrerypb.Author{Way: WayProxy, Who: "bob", Groups: []string{"devs"}, Proxy: 99}, "run a"), "done")
 }
 
 func TestTheLatestLoginDecides(t *testing.T) {
@@ -160,4 +141,14 @@ func TestAProxyVouchesWhileItsTokenIsValid(t *testing.T) {
 	begins(t, s.as(bob, "run a"), "done")
 	s.revoke(proxy)
 	begins(t, s.as(bob, "run a"), "forbidden: the token of the proxy")
+}
+
+// forgetAddresses stores a scope as release 1.0.0 did, which did not record which of its entries name people.
+func (s *script) forgetAddresses(scope string) {
+	s.within(func(tx *txn.Tx) {
+		record := defs.Current(tx.State.Catalog, defs.RefOf(wire.KindScope, scope))
+		record.Addresses = nil
+		tx.KV.Put(records.Named.Key(string(defs.RefOf(wire.KindScope, scope)), record.Version), records.Encode(record))
+	})
+	must(s.state.Restore(bytes.NewReader(written(s.state, pieceWritten))))
 }

@@ -241,21 +241,6 @@ func TestTheItemsOfACancelledFollowUpNeedARetry(t *testing.T) {
 	p.ended(5, "load failed incomplete, a succeeded, b not_started, c succeeded")
 }
 
-func TestARunThatWasRepairedBeforeTheUpgradeHasAllItsRows(t *testing.T) {
-	p := &pipeline{script: newScript(), test: t, failing: []string{"extract:b", "extract:c"}}
-	defer p.state.Close()
-	p.runAll("raise-version 7", etl[0], "put report needs=extract")
-	p.expect("run extract", "extract:a extract:b! extract:c!")
-	p.failing = p.failing[1:]
-	p.expect("retry 1", "extract:b extract:c!")
-	p.failing = nil
-	p.run("raise-version 8")
-	p.expect("retry 2", "extract:c report/ea/eb/ec")
-	if err := p.state.CheckInvariants(); err != nil {
-		t.Error(err)
-	}
-}
-
 func TestAResultWithTheNameOfItsJobIsStillAList(t *testing.T) {
 	p := newPipeline(t, "put ids", "put b needs=ids each_from=ids", "run ids")
 	p.expect(`work 1 ok results=ids:["x";"y"]`, "b:x b:y")

@@ -2,6 +2,7 @@ package store
 
 import (
 	"io"
+	"time"
 
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -79,7 +80,16 @@ type Committed struct {
 
 // LeadershipGained reports that this server leads in Term, and that the Store has received all entries committed
 // before. (Store)
-type LeadershipGained struct{ Term uint64 }
+type LeadershipGained struct {
+	Term uint64
+
+	// Converting is the exception to that: the log is converting the data of an earlier release, and the state is still
+	// empty. The leader may only keep the members' leases alive. This leadership ends with the conversion.
+	Converting bool
+
+	// Converted is how long ago this server began a conversion that has just ended, or else 0.
+	Converted time.Duration
+}
 
 // LeadershipLost reports that this server no longer leads in Term. (Store)
 type LeadershipLost struct{ Term uint64 }
@@ -128,26 +138,4 @@ type Restore struct {
 	ID          uint64
 	Index, Term uint64
 	From        io.Reader
-}
-
-// Disk stores small records of a member by key. Calls return immediately; the answer is a DiskDone
-// message to the actor that owns the key space. Records present at boot are passed to the
-// owner's constructor.
-//
-// A disk may take any time. It may fail (full, I/O error), which leaves the old or the new
-// record. A power loss may undo unconfirmed operations and tear the last record; its checksum
-// reveals that, so it reads as absent or old, never as something else. Unconfirmed operations
-// may also survive. A crash of the agent alone loses nothing.
-//
-// No actor uses it; it remains for programs built against earlier releases.
-type Disk interface {
-	Put(key string, value []byte)
-	Delete(key string)
-}
-
-// DiskDone answers Put and Delete, in the order of the calls. Err is "" if the record is
-// durable.
-type DiskDone struct {
-	Key string
-	Err string
 }

@@ -21,7 +21,6 @@ import (
 func TestRecentExecutions(t *testing.T) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
-	s.run("raise-version 3")
 	for n, name := range []string{"a", "b", "c"} {
 		s.run(fmt.Sprintf("put %s history=50 retries=%d", name, n))
 	}
@@ -134,7 +133,7 @@ func play(t *testing.T, lines ...string) *script {
 
 // Skips are left out, running executions come first, and waiting ones are counted.
 func TestRunsOfJobs(t *testing.T) {
-	s := play(t, "raise-version 3", "put a history=50 overlap=skip", "put b overlap=queue queue_limit=9", "put c")
+	s := play(t, "put a history=50 overlap=skip", "put b overlap=queue queue_limit=9", "put c")
 	for n := range 30 {
 		s.run("run a")
 		id := s.state.Meta().LastExecution
@@ -246,12 +245,12 @@ func TestFindJobs(t *testing.T) {
 
 // Counts are the same after a snapshot restore, except for ends that left the history.
 func TestCounts(t *testing.T) {
-	s := play(t, "raise-version 3", "put a history=2 retries=1",
+	s := play(t, "put a history=2 retries=1 params=n:0",
 		"put b overlap=queue queue_limit=9", "put c disabled", "put d", "delete d",
 		"at 10s", "run a", "assign 1 on=m1", "done 1 ok",
 		"at 3000s", "run a", "assign 2 on=m1", "done 2 ok", "run a",
 		"assign 3 on=m1", "done 3 ok", "run a", "assign 4 on=m1", "done 4 ok",
-		"run a", "assign 5 on=m1", "done 5 fail", "run b", "assign 6 on=m1", "run b", "run a")
+		"run a", "assign 5 on=m1", "done 5 fail", "run b", "assign 6 on=m1", "run b", "run a p=n:1")
 	count := func(seconds int64) *orrerypb.Count {
 		return s.state.Answer(&orrerypb.Request{
 			Body: &orrerypb.Request_Count{Count: &orrerypb.CountRequest{NowNs: epoch.UnixNano() + seconds*1e9}},

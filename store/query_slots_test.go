@@ -38,7 +38,7 @@ func TestTheHostThatHoldsMostSlotsIsNamedToThoseWhoMaySeeIt(t *testing.T) {
 		j.Executor = "http"
 		j.ExecutorConfig = map[string]string{"url": `https://{{param "host"}}/`}
 	}
-	begins(t, s.putAs(Version, "put ping scope=busy params=host:api uses=slots:2", calls), "done")
+	begins(t, s.putEdited("put ping scope=busy params=host:api uses=slots:2", calls), "done")
 	for _, line := range []string{"run quiet", "assign 1 on=m1", "run ping", "assign 2 on=m1"} {
 		begins(t, s.run(line), "done")
 	}

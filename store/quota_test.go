@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/access"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -58,20 +57,6 @@ func TestOnlyAdminsOfTheClusterSetQuotas(t *testing.T) {
 	}
 	s.wantFills(t, own, "busy jobs 1/1")
 	s.wantFills(t, s.writer("ci", "quiet"), "")
-}
-
-func TestQuotasWaitForTheUpgrade(t *testing.T) {
-	s := newScript()
-	defer s.state.Close()
-	s.run(fmt.Sprint("raise-version ", feature.Quotas.Version()-1))
-	s.define("busy")
-	begins(t, s.limit(nil, quotas{access.QuotaJobs: 1}), "conflict: the command needs version 7")
-	begins(t,
-		s.send(nil, writeNamed(
-			options{}, wire.FromResource(placement.Resource{Name: "db", Scope: "busy"}), &orrerypb.WriteNamed{},
-		)),
-		"conflict: the command needs version 7",
-	)
 }
 
 func TestTheQuotaOfJobsRefusesOnlyGrowth(t *testing.T) {
@@ -148,7 +133,6 @@ func TestARestoreKeepsTheQuotas(t *testing.T) {
 	saved := newScript()
 	defer saved.state.Close()
 	for _, line := range []string{
-		fmt.Sprint("raise-version ", feature.Quotas.Version()-1),
 		"put a scope=busy",
 		"put b scope=busy",
 		"run a",
@@ -157,7 +141,7 @@ func TestARestoreKeepsTheQuotas(t *testing.T) {
 	}
 	saved.state.Adapt(Raised{Index: 100, Term: 1, Floor: epoch, Above: Counters{UID: 2}, Work: now.asReplaced()})
 	saved.wantFills(t, nil, "busy jobs 2/1, busy runs 0/0+1")
-	if err := saved.state.CheckInvariants(); err != nil || !feature.Has(saved.state.Meta().Version, feature.Quotas) {
+	if err := saved.state.CheckInvariants(); err != nil {
 		t.Errorf("version %d: %v", saved.state.Meta().Version, err)
 	}
 }

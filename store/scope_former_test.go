@@ -72,14 +72,6 @@ func TestANewScopeDoesNotReadTheDeletedOne(t *testing.T) {
 	}
 }
 
-func TestAnUpgradeClosesTheScopesThatWereDeleted(t *testing.T) {
-	s := formerTeam(&storing{archiving: newArchiving(t)})
-	s.deleteScope("shop")
-	s.do(t, "raise-version 8")
-	s.define("shop", "devs")
-	s.wantFirstRun(shopWriter, false)
-}
-
 func TestAForgottenScopeStaysClosed(t *testing.T) {
 	s := formerTeam(newStoring(t))
 	s.deleteScope("shop")

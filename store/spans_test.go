@@ -13,7 +13,6 @@ import (
 func TestSpansAreSmall(t *testing.T) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
-	s.run("raise-version 5")
 	s.run("put a")
 	_, before := s.state.InForce("a")
 	ran := []string{"8s", "9s", "10s", "11s", "12s", "14s", "20s", "40s"}

@@ -32,7 +32,7 @@ func (s *State) Watches() (all []Watched) { return leader.Watches(&s.data) }
 //
 // news contains the members whose boot id is not recorded yet. jobs lists the enabled @reboot jobs, but only if there
 // is a new boot and the schedule is not paused, because loading the jobs is expensive. noted lists all members with a
-// recorded boot. All three results are empty if the state's version predates @reboot.
+// recorded boot. All three results are empty in a drill.
 func (s *State) NewStarts(starts map[string]string) (news map[string]bool, jobs []*Definition, noted []string) {
 	return leader.NewStarts(&s.data, starts)
 }

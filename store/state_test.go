@@ -122,7 +122,7 @@ func TestARecordKeepsTheNewestAttempts(t *testing.T) {
 func TestTheOutboxOfNotificationsIsBounded(t *testing.T) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
-	s.run("put a history=1")
+	s.run("put a history=1 after=http://h/a")
 	const more = 5
 	dropped := ""
 	for id := range notices.MaxRows + more {
@@ -142,11 +142,8 @@ func TestTheOutboxOfNotificationsIsBounded(t *testing.T) {
 func TestARowKeepsWhoIsDoneWithIt(t *testing.T) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
-	s.runAll("put a", "run a", "cancel 1", "raise-version 8", "drained slack:1")
-	if got := s.state.Notifications(0, 1)[0].Settled; got != nil {
-		t.Errorf("version 8 keeps %q", got)
-	}
-	s.runAll("raise-version 9", "drained slack:1 slack:2", "drained slack:1 mail:1")
+	s.runAll("put a after=http://h/a", "run a", "cancel 1")
+	s.runAll("drained slack:1 slack:2", "drained slack:1 mail:1")
 	if got := s.state.Notifications(0, 2); len(got) != 1 || fmt.Sprint(got[0].Settled) != "[slack mail]" {
 		t.Errorf("the outbox has %v", got)
 	}
@@ -156,7 +153,7 @@ func TestARowKeepsWhoIsDoneWithIt(t *testing.T) {
 func TestTheDaysAreBounded(t *testing.T) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
-	for _, line := range []string{"raise-version 2", "put a history=1"} {
+	for _, line := range []string{"put a history=1"} {
 		s.run(line)
 	}
 	end := func(day int) {

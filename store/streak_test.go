@@ -59,7 +59,7 @@ func TestStreaks(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := play(t, append([]string{"raise-version 3", "put a", "put b history=2"}, runsAt(test.runs...)...)...)
+			s := play(t, append([]string{"put a", "put b history=2"}, runsAt(test.runs...)...)...)
 			if got := failingJobs(s.state); got != test.want {
 				t.Errorf("got %q, want %q", got, test.want)
 			}

@@ -66,9 +66,6 @@ func TestOnlyAnAdminRecordsWhatAValidReceiverWasTold(t *testing.T) {
 	record := &orrerypb.RecordTold{Receiver: "chat", Open: []*orrerypb.Told{{Incident: "job:a"}}}
 	begins(t, s.send(s.writer("ann", "*"), recordTold(record)), "forbidden")
 	s.wantTold(t, "")
-	if CheckRaised(recordTold(record), 8) == nil || CheckRaised(recordTold(record), 9) != nil {
-		t.Errorf("it needs version %d, want 9", NeedsVersion(recordTold(record)))
-	}
 }
 
 func TestAFullRecordOfIncidentsStillTakesTheirEnds(t *testing.T) {
@@ -93,14 +90,4 @@ func TestARestoreKeepsWhatReceiversWereLastTold(t *testing.T) {
 	same.wantTold(t, "chat(job:new=failed) pager(job:worse=stuck)")
 	rebuilt, _ := r.into("NEW", scripted(t))
 	rebuilt.wantTold(t, "")
-}
-
-func TestARestoreOfVersion8KeepsWhatReceiversWereLastTold(t *testing.T) {
-	old := newScript()
-	t.Cleanup(func() { _ = old.state.Close() })
-	old.do(t, "raise-version 8", "put a")
-	s := scripted(t, "put a")
-	s.told("pager", "job:a=failed")
-	restored, _ := backUp(t, old).into("OLD", s)
-	restored.wantTold(t, "pager(job:a=failed)")
 }

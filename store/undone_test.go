@@ -198,15 +198,6 @@ func TestWorkIsNotDismissedWhileItsRetryWouldDoIt(t *testing.T) {
 	s.tell(t, "cancel 2; dismiss a; =")
 }
 
-func TestAFailureOfAnEarlierVersionEndsWithAnySuccess(t *testing.T) {
-	s := newScript()
-	defer s.state.Close()
-	s.tell(t, `raise-version 7; put a params=c:all; run a date=1 p=c:x; work 1 fail; = a failed retry=1
-		raise-version 8; = a failed retry=1
-		run a date=1 p=c:y; work 2 fail; = a failed day=1 retry=2, a failed retry=1
-		run a date=1 p=c:z; work 3 ok; = a failed day=1 retry=2`)
-}
-
 func TestUndoneWorkBeyondTheLimitIsCounted(t *testing.T) {
 	s := scripted(t, "put a params=c:all history=1")
 	for i := 1; i <= attention.MaxUndone+2; i++ {

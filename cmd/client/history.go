@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -51,9 +50,7 @@ type Gap struct {
 // and Invalid for an unknown state or a malformed date.
 func (c *Client) FindExecutions(ctx context.Context, q ExecutionQuery) (page ExecutionPage, err error) {
 	header, err := list(ctx, c, Request{Path: "/v1/executions", Query: q.values()}, func(x Execution) error {
-		if q.matches(x) {
-			page.Executions = append(page.Executions, x)
-		}
+		page.Executions = append(page.Executions, x)
 		return nil
 	})
 	page.More = header.Get("X-Orrery-More")
@@ -97,17 +94,4 @@ func (q ExecutionQuery) values() url.Values {
 		v.Set("param["+name+"]", value)
 	}
 	return v
-}
-
-// matches applies the filters that members of older releases ignore.
-func (q ExecutionQuery) matches(x Execution) bool {
-	for name, text := range q.Params {
-		if !slices.ContainsFunc(x.Values, func(v Value) bool { return v.Name == name && v.Text == text && !v.Secret }) {
-			return false
-		}
-	}
-	return (q.Item == "" || x.Item == q.Item) &&
-		(q.Date == "" || x.Date == q.Date) &&
-		(q.Key == "" || x.Booking == q.Key) &&
-		(q.By == "" || strings.EqualFold(x.By, q.By))
 }

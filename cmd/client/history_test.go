@@ -18,7 +18,7 @@ func TestFindExecutions(t *testing.T) {
 		}
 		w.Header().Set("X-Orrery-More", "7")
 		w.Header().Set("X-Orrery-Complete-Since", since.Format(time.RFC3339Nano))
-		fmt.Fprint(w, `[{"id":"9","booking":"k","values":[{"name":"n","text":"1"}]},{"id":"8","booking":"k"},{"id":"7","values":[{"name":"n","text":"1"}]}]`)
+		fmt.Fprint(w, `[{"id":"9","booking":"k","values":[{"name":"n","text":"1"}]}]`)
 	}))
 	defer member.Close()
 	c, err := client.New(member.URL, client.Options{})

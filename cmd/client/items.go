@@ -2,8 +2,7 @@ package client
 
 import "context"
 
-// Items are named by their text, by their member in a roll, or by their index as in "#3". Members of release 1.1.0
-// answer the calls of this file with NotFound.
+// Items are named by their text, by their member in a roll, or by their index as in "#3".
 
 // itemRequest is the body of a request about items.
 type itemRequest struct {

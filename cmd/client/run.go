@@ -45,7 +45,7 @@ func Date(date string) RunOption { return func(r *runRequest) { set(r.query, "da
 func Strict() RunOption { return func(r *runRequest) { r.query.Set("strict", "true") } }
 
 // Finish makes a run a Conflict if it would repeat work: for example, if a retry for the same date and values is under
-// way, or an earlier execution has done some of its items. A booking ignores it, and so do releases up to 1.2.0.
+// way, or an earlier execution has done some of its items. A booking ignores it.
 func Finish() RunOption { return func(r *runRequest) { r.query.Set("intent", "finish") } }
 
 // booking is what a client needs to know about one.

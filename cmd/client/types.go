@@ -42,6 +42,7 @@ type Job struct {
 	DST              *DST                         `json:"dst,omitzero"`                // how fixed times are handled at DST transitions
 	Days             *Days                        `json:"days,omitzero"`               // days on which the schedule applies
 	ForDate          string                       `json:"for_date,omitzero"`           // the date that an execution is for, seen from the day on which it is due. It is in 'ORRERY_DATE', and days and wait_for refer to it (same, previous, next)
+	WorkingDays      string                       `json:"working_days,omitzero"`       // what W counts, with days and for_date: the dates that the executions are for; the days on which they start, if their date is a working day; or those days from Monday to Friday (dates, starts, weekday_starts)
 	Targets          string                       `json:"targets,omitzero"`            // run on one matching member or on all of them (one, all)
 	Each             *Each                        `json:"each,omitzero"`               // run once for each item. Give a number of shards, or a parameter's name with a list of items. In place of the list, 'from' names a result, a parameter, or a job in needs that has the items
 	Parallel         Amount                       `json:"parallel,omitzero"`           // how many items or members of an execution are in progress at once: a number, or a percentage such as '10%'. In a list such as [1, 25%], each step but the last is a batch that must succeed first. Default: all members, or as many items as leave a quarter of the slots free
@@ -74,14 +75,14 @@ type Job struct {
 	History          *int                         `json:"history,omitzero"`            // number of latest executions to keep, in addition to the latest failure. If it is not set, older failures, misses and repairs are kept too, by age
 	Notify           *Notify                      `json:"notify,omitzero"`             // webhooks of the job, and when to send notifications
 	Compat           string                       `json:"compat,omitzero"`             // dkron: behave like Dkron where the two differ. Default: the cluster's setting (none, dkron)
-	Rules            int                          `json:"rules,omitzero"`              // number of the rules by which the definition is read; the current ones are 8. Shown only if they are older and that makes a difference. Default: a stored job keeps its rules until it is changed
-	Legacy           bool                         `json:"legacy,omitzero"`             // the options mean what they did before release 1.0.0. Set on jobs that were stored then, if it makes a difference
 	Command          string                       `json:"command,omitzero"`            // command or script to run on the member
 	MemberOf         string                       `json:"member_of,omitzero"`          // a job in needs: run on the member on which that job has run
 	Approval         *ApprovalRule                `json:"approval,omitzero"`           // each execution waits until a person approves it: 'true', or these settings
 	Canary           []Amount                     `json:"canary,omitzero"`             // how the API returns the steps of parallel before the last
 	StopAfterPercent int                          `json:"stop_after_percent,omitzero"` // how the API returns a percentage in stop_after
-	FormerRules      *FormerRules                 `json:"former_rules,omitzero"`       // set by Orrery when a job that counts working days gets other rules, so that no month runs twice. It is read only when the job is created, as from an export
+	Rules            int                          `json:"rules,omitzero"`              // 8 is accepted, and means nothing. Other numbers are refused
+	Legacy           bool                         `json:"legacy,omitzero"`             // is refused
+	FormerRules      *FormerRules                 `json:"former_rules,omitzero"`       // is refused
 	SkipCount        uint64                       `json:"skip_count,omitzero"`         // read-only: number of skipped due times
 	LastSkip         time.Time                    `json:"last_skip,omitzero"`          // read-only: time of the last skip
 	PausedBy         string                       `json:"paused_by,omitzero"`          // read-only: pause that holds the job now, or its next due time
@@ -165,10 +166,10 @@ type ApprovalRule struct {
 	Within       Duration `json:"within,omitzero"`        // skip an execution that nobody has approved or rejected in this time. Default: 24h
 }
 
-// FormerRules says until when a job counts working days by the rules that it had before.
+// FormerRules is a key in the exports of releases 1.2.0 and 1.3.0. It is refused.
 type FormerRules struct {
-	Rules int    `json:"rules,omitzero"` // number of those rules
-	Until string `json:"until,omitzero"` // first day of the first month under the job's own rules, such as 2027-02-01
+	Rules int    `json:"rules,omitzero"` // number of the rules that the job had
+	Until string `json:"until,omitzero"` // the day up to which they counted
 }
 
 // Backoff is the delay between attempts.

@@ -36,12 +36,11 @@ type workload struct {
 
 var workloads = []workload{
 	{name: "swarms of faults", share: 4, command: []string{"explore", "scenarios/swarm"}},
-	{name: "swarms with an upgrade", share: 1, command: []string{"explore", "scenarios/swarm-upgrade"}},
 	{name: "random scenarios", share: 24, command: []string{"random"}},
 	{name: "scenarios with faults", share: 1, command: []string{"explore", "--set", "faults"}},
 	{
 		name: "swarms of faults, sandbox", share: 1,
-		command: []string{"explore", "scenarios/swarm-upgrade", "--engine", "sandbox"},
+		command: []string{"explore", "scenarios/swarm", "--engine", "sandbox"},
 	},
 	{
 		name: "the API against a model", share: 1, test: true,

@@ -266,7 +266,7 @@ func TestCauseFindsNeededLines_long(t *testing.T) {
 
 // A server that misses a log entry crashes, so dropping one would explain nothing.
 func TestCauseDropsOnlyNetworkMessages(t *testing.T) {
-	s, err := loadOne([]string{"scenarios/must-fail/expiry-deletes"}, nil)
+	s, err := loadOne([]string{"scenarios/must-fail/ephemeral-goes-on"}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -58,7 +58,6 @@ func compareCommand() *cobra.Command {
 	)
 	f.addJobs(cmd, "pairs of runs")
 	f.addFormat(cmd, "text, or json (one line per scenario)", "text", "json")
-	f.engine.addGuest(cmd)
 	return cmd
 }
 

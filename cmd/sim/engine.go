@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"runtime"
 	"slices"
 	"strings"
@@ -24,11 +23,10 @@ import (
 
 // engineFlags choose the engine that runs scenarios.
 type engineFlags struct {
-	name     string
-	offered  []scenario.Engine // that the command supports
-	also     []scenario.Engine // that must be able to run the scenario too
-	guestOld string
-	live     liveFlags // if the command supports it
+	name    string
+	offered []scenario.Engine // that the command supports
+	also    []scenario.Engine // that must be able to run the scenario too
+	live    liveFlags         // if the command supports it
 }
 
 // workFlags are the flags of commands that run scenarios. Not every command has all of them.
@@ -67,10 +65,9 @@ func (f *workFlags) checkFormat() error {
 	return nil
 }
 
-// openSandbox builds and loads the guest, and the previous release's if guestOld is set. It announces slow steps.
-// Tests replace it.
-var openSandbox = func(ctx context.Context, guestOld string, announce func(string)) (sim.Engine, error) {
-	return sandbox.Open(ctx, sandbox.Options{OldGuest: guestOld, Progress: announce})
+// openSandbox builds and loads the guest. It announces slow steps. Tests replace it.
+var openSandbox = func(ctx context.Context, announce func(string)) (sim.Engine, error) {
+	return sandbox.Open(ctx, sandbox.Options{Progress: announce})
 }
 
 // add adds flags for the model and the sandbox.
@@ -94,16 +91,6 @@ func (f *engineFlags) addAll(cmd *cobra.Command) {
 func (f *engineFlags) offer(cmd *cobra.Command, usage string, engines ...scenario.Engine) {
 	f.offered = engines
 	cmd.Flags().StringVar(&f.name, "engine", string(scenario.EngineModel), usage)
-	f.addGuest(cmd)
-}
-
-func (f *engineFlags) addGuest(cmd *cobra.Command) {
-	cmd.Flags().StringVar(
-		&f.guestOld,
-		"guest-old",
-		"",
-		"for upgrade scenarios in the sandbox: WebAssembly file of the previous release's agent",
-	)
 }
 
 func (f *engineFlags) engine() scenario.Engine { return scenario.Engine(f.name) }
@@ -113,34 +100,14 @@ func (f *engineFlags) check() error {
 	switch engine := f.engine(); {
 	case !slices.Contains(f.offered, engine):
 		return fmt.Errorf("--engine %s: want %s", f.name, joinOr(scenario.Engines{Only: f.offered}.String()))
-	case engine != scenario.EngineSandbox && f.guestOld != "":
-		return errors.New("--guest-old needs --engine sandbox")
 	case engine != scenario.EngineLive && f.live != liveFlags{}:
 		return errors.New("--limit, --keep and --race need --engine live")
-	}
-	if f.guestOld != "" {
-		return checkGuest(f.guestOld)
 	}
 	return f.live.check()
 }
 
 // joinOr turns a list such as "model, sandbox, live" into "model, sandbox or live".
 func joinOr(list string) string { return check.OrList(strings.Split(list, ", ")) }
-
-// checkGuest checks that a file is WebAssembly, so that a wrong path fails before the slow build of the agent.
-func checkGuest(path string) error {
-	file, err := os.Open(path)
-	if err != nil {
-		return fmt.Errorf("--guest-old: %w", err)
-	}
-	defer file.Close()
-	const magic = "\x00asm"
-	head := make([]byte, len(magic))
-	if _, err := io.ReadFull(file, head); err != nil || string(head) != magic {
-		return fmt.Errorf("--guest-old %s: want a WebAssembly file, such as orrery built for wasip1", path)
-	}
-	return nil
-}
 
 // fits returns an error if the engine cannot run a scenario, as far as that is known before the engine is open.
 func (f *engineFlags) fits(s *scenario.Scenario) error {
@@ -247,7 +214,7 @@ func (f *engineFlags) open(ctx context.Context, scenarios []*scenario.Scenario, 
 	switch w.name {
 	case scenario.EngineSandbox:
 		progress := printer.NewProgress(errs, 0)
-		w.engine, err = openSandbox(ctx, f.guestOld, progress.Announce)
+		w.engine, err = openSandbox(ctx, progress.Announce)
 		progress.Hide()
 		if err != nil {
 			err = fmt.Errorf("--engine sandbox: %w", err)
@@ -267,9 +234,6 @@ func (f *engineFlags) commandLine() string {
 		return ""
 	}
 	text := " --engine " + f.name
-	if f.guestOld != "" {
-		text += " --guest-old " + f.guestOld
-	}
 	if f.live.limit > 0 {
 		text += fmt.Sprintf(" --limit %v", f.live.limit)
 	}

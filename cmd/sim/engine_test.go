@@ -41,22 +41,12 @@ func useFakeSandbox(t *testing.T) *fakeSandbox {
 	t.Helper()
 	p := &fakeSandbox{Engine: sim.Model()}
 	was := openSandbox
-	openSandbox = func(_ context.Context, _ string, announce func(string)) (sim.Engine, error) {
+	openSandbox = func(_ context.Context, announce func(string)) (sim.Engine, error) {
 		announce("compiling the guest")
 		return p, nil
 	}
 	t.Cleanup(func() { openSandbox = was })
 	return p
-}
-
-// guest writes a file with the WebAssembly magic number.
-func guest(t *testing.T) string {
-	t.Helper()
-	file := filepath.Join(t.TempDir(), "old.wasm")
-	if err := os.WriteFile(file, []byte("\x00asm\x01\x00\x00\x00"), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	return file
 }
 
 const notForTheSandbox = "members 1 server\nlasts 2s\nengines model, live # the knob is the model's\npromise calm within 1s of heal\n"
@@ -274,19 +264,6 @@ func TestEngineFlagErrors(t *testing.T) {
 		"no engine for mutants": {
 			[]string{"mutants", "--engine", "steam"}, "--engine steam: want model or sandbox\n",
 		},
-		"a guest for the model": {
-			[]string{"run", tiny, "--guest-old", "x"}, "--guest-old needs --engine sandbox\n",
-		},
-		"a guest that is not there": {
-			[]string{"run", tiny, "--engine", "sandbox", "--guest-old", "no.wasm"}, "--guest-old: open no.wasm: ",
-		},
-		"a guest that is a scenario": {
-			[]string{"run", tiny, "--engine", "sandbox", "--guest-old", tiny + extension},
-			"--guest-old testdata/tiny.scenario: want a WebAssembly file",
-		},
-		"a guest to compare": {
-			[]string{"compare", tiny, "--guest-old", tiny + extension}, "want a WebAssembly file",
-		},
 		"a limit in the sandbox": {
 			[]string{"run", tiny, "--engine", "sandbox", "--limit", "1m"},
 			"--limit, --keep and --race need --engine live\n",
@@ -304,17 +281,9 @@ func TestEngineFlagErrors(t *testing.T) {
 			}
 		})
 	}
-	t.Run("a plausible guest", func(t *testing.T) {
-		useFakeSandbox(t)
-		file := guest(t)
-		got := call(t, "", "run", folder+"/below/missed", "--engine", "sandbox", "--guest-old", file)
-		if !strings.Contains(got.out, "--seed 1 --engine sandbox --guest-old "+file+"\n") {
-			t.Errorf("exit code %d\nout: %s\nerr: %s", got.code, got.out, got.err)
-		}
-	})
 	t.Run("a sandbox that cannot be built", func(t *testing.T) {
 		useFakeSandbox(t)
-		openSandbox = func(context.Context, string, func(string)) (sim.Engine, error) {
+		openSandbox = func(context.Context, func(string)) (sim.Engine, error) {
 			return nil, errors.New("there is no Go")
 		}
 		got := call(t, "", "run", tiny, "--engine", "sandbox")
@@ -327,7 +296,7 @@ func TestEngineFlagErrors(t *testing.T) {
 func TestCtrlCWhileTheGuestIsCompiled(t *testing.T) {
 	useFakeSandbox(t)
 	ctx, cancel := context.WithCancel(t.Context())
-	openSandbox = func(ctx context.Context, _ string, _ func(string)) (sim.Engine, error) {
+	openSandbox = func(ctx context.Context, _ func(string)) (sim.Engine, error) {
 		cancel()
 		return nil, ctx.Err()
 	}

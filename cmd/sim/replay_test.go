@@ -2,12 +2,14 @@ package main
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording/recordingtest"
+	"github.com/orrery-scheduler/orrery/internal/heavytest"
 )
 
 // recorded runs a scenario and returns the file with its members' recordings.
@@ -70,11 +72,30 @@ func TestRecordingsOfOlderReleases(t *testing.T) {
 		!strings.Contains(got.out, "ExitCode=3") || strings.Count(got.err, "recorded by release 48d6b2b") != 1 {
 		t.Errorf("sim trace: exit code %d\n%s%s", got.code, got.out, got.err)
 	}
-	if page := string(reportOf(t, file)); !strings.Contains(page, "kept, as far as recorded") {
+	if page := string(reportOf(t, file)); !strings.Contains(page, "only the rules of this release") {
 		t.Errorf("the page:\n%.2000s", page)
 	}
 	if got := call(t, "", "replay", file); got.code != 2 ||
 		!strings.Contains(got.err, "replay it with the sim of that release") {
 		t.Errorf("sim replay: exit code %d\n%s%s", got.code, got.out, got.err)
+	}
+}
+
+// The second preview left out the entries that a server had proposed, so that of its single server shows no jobs.
+func TestTheSavedRecordingOfEachReleaseIsReportedAndTraced_heavy(t *testing.T) {
+	heavytest.Only(t)
+	for _, release := range []string{"1.0.0", "1.1.0", "1.2.0", "1.3.0"} {
+		dir := t.TempDir()
+		packed := "../internal/convert/testdata/releases/" + release + ".tar.gz"
+		if err := exec.Command("tar", "-xzf", packed, "--no-same-owner", "-C", dir, "./saved.recording").Run(); err != nil {
+			t.Fatal(err)
+		}
+		file := filepath.Join(dir, "saved.recording")
+		if got := call(t, "", "trace", file, "--job", "broken"); got.code != 0 || !strings.Contains(got.out, "execution_closed") {
+			t.Errorf("%s: sim trace: exit code %d\n%s%s", release, got.code, got.out, got.err)
+		}
+		if page := string(reportOf(t, file)); !strings.Contains(page, "flaky") {
+			t.Errorf("%s: the page:\n%.2000s", release, page)
+		}
 	}
 }

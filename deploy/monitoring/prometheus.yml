@@ -10,4 +10,4 @@ scrape_configs:
       - targets: ["s1:8080", "s2:8080", "s3:8080"]
 
 rule_files:
-  - alerts.yml # or alerts-former-names.yml, if your routes or silences name the rule OrreryJobLate
+  - alerts.yml

@@ -19,7 +19,7 @@ func TestAScopeConfinesPlacement(t *testing.T) {
 		member placement.Candidate
 		want   string
 	}{
-		"no scope":      {nil, "", placement.Candidate{NoParams: true}, ""},
+		"no scope":      {nil, "", placement.Candidate{}, ""},
 		"tags and user": {shop, "", placement.Candidate{Tags: shop.Members, RunAs: "web, shop"}, ""},
 		"another team": {
 			shop,
@@ -47,12 +47,6 @@ func TestAScopeConfinesPlacement(t *testing.T) {
 			"no matching member can run it: m lacks the user shop of scope shop in its run-as",
 		},
 		"any user": {anyone, "", placement.Candidate{Tags: shop.Members}, ""},
-		"an older release": {
-			anyone,
-			"",
-			placement.Candidate{Tags: shop.Members, NoParams: true},
-			"no matching member can run it: m must be upgraded to run jobs of scope shop",
-		},
 	} {
 		j := job.Job{Executor: option.ExecutorShell, ExecutorConfig: map[string]string{"su": c.su}}
 		p := j.Placement(job.ClusterConfig{})

@@ -110,3 +110,6 @@ func IsOwed(c *orrerypb.Concern) bool {
 func Reaches(a *orrerypb.Acknowledgement, scope string) bool {
 	return a.Scope == scope || slices.Contains(a.Scopes, scope) || slices.Contains(a.Scopes, access.AllScopes)
 }
+
+// UpgradeProblem and the name of a job are the id of the problem that a conversion has changed what the job does.
+const UpgradeProblem = "upgraded:"

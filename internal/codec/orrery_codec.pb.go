@@ -3662,9 +3662,6 @@ func sizeStateMeta(m *orrerypb.StateMeta) int {
 	if m.WritesPaused {
 		n += 1 + protowire.SizeVarint(protowire.EncodeBool(m.WritesPaused))
 	}
-	if m.OnePause {
-		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.OnePause))
-	}
 	if m.LastAudit != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.LastAudit))
 	}
@@ -3701,9 +3698,6 @@ func sizeStateMeta(m *orrerypb.StateMeta) int {
 	if m.Held != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.Held))
 	}
-	if m.BeganAtSix {
-		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.BeganAtSix))
-	}
 	if m.SharesUsers {
 		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.SharesUsers))
 	}
@@ -3715,9 +3709,6 @@ func sizeStateMeta(m *orrerypb.StateMeta) int {
 	}
 	if m.Archive != nil {
 		n += 2 + protowire.SizeBytes(sizeArchiveState(m.Archive))
-	}
-	if m.SkippedSeven {
-		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.SkippedSeven))
 	}
 	if len(m.TestHolds) > 0 {
 		for _, v := range m.TestHolds {
@@ -3773,9 +3764,6 @@ func putStateMeta(w field.Writer, m *orrerypb.StateMeta) field.Writer {
 			w = PutNested(w, m.TestHolds[i]).Wrap(2402, w.Free())
 		}
 	}
-	if m.SkippedSeven {
-		w = w.Varint(2240, protowire.EncodeBool(m.SkippedSeven))
-	}
 	if m.Archive != nil {
 		w = putArchiveState(w, m.Archive).Wrap(1362, w.Free())
 	}
@@ -3787,9 +3775,6 @@ func putStateMeta(w field.Writer, m *orrerypb.StateMeta) field.Writer {
 	}
 	if m.SharesUsers {
 		w = w.Varint(800, protowire.EncodeBool(m.SharesUsers))
-	}
-	if m.BeganAtSix {
-		w = w.Varint(760, protowire.EncodeBool(m.BeganAtSix))
 	}
 	if m.Held != 0 {
 		w = w.Varint(640, uint64(m.Held))
@@ -3826,9 +3811,6 @@ func putStateMeta(w field.Writer, m *orrerypb.StateMeta) field.Writer {
 	}
 	if m.LastAudit != 0 {
 		w = w.Varint(136, uint64(m.LastAudit))
-	}
-	if m.OnePause {
-		w = w.Varint(128, protowire.EncodeBool(m.OnePause))
 	}
 	if m.WritesPaused {
 		w = w.Varint(120, protowire.EncodeBool(m.WritesPaused))
@@ -3916,8 +3898,6 @@ func mergeStateMeta(m *orrerypb.StateMeta, b []byte, depth int) bool {
 			m.FormerUntilNs = int64(r.Varint())
 		case 120:
 			m.WritesPaused = r.Varint() != 0
-		case 128:
-			m.OnePause = r.Varint() != 0
 		case 136:
 			m.LastAudit = uint64(r.Varint())
 		case 146:
@@ -3942,8 +3922,6 @@ func mergeStateMeta(m *orrerypb.StateMeta, b []byte, depth int) bool {
 			m.LastToken = uint64(r.Varint())
 		case 640:
 			m.Held = uint64(r.Varint())
-		case 760:
-			m.BeganAtSix = r.Varint() != 0
 		case 800:
 			m.SharesUsers = r.Varint() != 0
 		case 1362:
@@ -3961,8 +3939,6 @@ func mergeStateMeta(m *orrerypb.StateMeta, b []byte, depth int) bool {
 				m.UnownedCut = new(orrerypb.HistoryCut)
 			}
 			r.Require(mergeHistoryCut(m.UnownedCut, r.Bytes(), depth-1))
-		case 2240:
-			m.SkippedSeven = r.Varint() != 0
 		case 2402:
 			v := new(orrerypb.TestHold)
 			r.Require(MergeNested(v, r.Bytes(), depth-1))
@@ -4011,7 +3987,6 @@ func cloneStateMeta(m *orrerypb.StateMeta) *orrerypb.StateMeta {
 	c.FormerLostAfterNs = m.FormerLostAfterNs
 	c.FormerUntilNs = m.FormerUntilNs
 	c.WritesPaused = m.WritesPaused
-	c.OnePause = m.OnePause
 	c.LastAudit = m.LastAudit
 	c.Zones = m.Zones
 	c.ZoneSet = m.ZoneSet
@@ -4024,7 +3999,6 @@ func cloneStateMeta(m *orrerypb.StateMeta) *orrerypb.StateMeta {
 	c.BackfillsWaiting = m.BackfillsWaiting
 	c.LastToken = m.LastToken
 	c.Held = m.Held
-	c.BeganAtSix = m.BeganAtSix
 	c.SharesUsers = m.SharesUsers
 	if m.Cut != nil {
 		c.Cut = field.OrNew(cloneHistoryCut(m.Cut))
@@ -4035,7 +4009,6 @@ func cloneStateMeta(m *orrerypb.StateMeta) *orrerypb.StateMeta {
 	if m.Archive != nil {
 		c.Archive = field.OrNew(cloneArchiveState(m.Archive))
 	}
-	c.SkippedSeven = m.SkippedSeven
 	if len(m.TestHolds) > 0 {
 		c.TestHolds = make([]*orrerypb.TestHold, len(m.TestHolds))
 		for i, v := range m.TestHolds {
@@ -4594,9 +4567,6 @@ func sizeJob(m *orrerypb.Job) int {
 	if m.PauseAfter != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.PauseAfter))
 	}
-	if m.Legacy {
-		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.Legacy))
-	}
 	if m.Each != nil {
 		n += 2 + protowire.SizeBytes(Size(m.Each))
 	}
@@ -4608,15 +4578,6 @@ func sizeJob(m *orrerypb.Job) int {
 	}
 	if m.StopAfter != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.StopAfter))
-	}
-	if m.Rules != 0 {
-		n += 2 + protowire.SizeVarint(uint64(m.Rules))
-	}
-	if m.FormerRules != 0 {
-		n += 2 + protowire.SizeVarint(uint64(m.FormerRules))
-	}
-	if m.FormerUntil != 0 {
-		n += 2 + protowire.SizeVarint(uint64(m.FormerUntil))
 	}
 	if m.ResourceQueue != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.ResourceQueue))
@@ -4638,6 +4599,9 @@ func sizeJob(m *orrerypb.Job) int {
 	if m.LatestOnly {
 		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.LatestOnly))
 	}
+	if m.WorkingDays != 0 {
+		n += 2 + protowire.SizeVarint(uint64(m.WorkingDays))
+	}
 	return n
 }
 
@@ -4647,6 +4611,9 @@ func putJob(w field.Writer, m *orrerypb.Job) field.Writer {
 	}
 	if b := *unknownJob.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.WorkingDays != 0 {
+		w = w.Varint(4160, uint64(m.WorkingDays))
 	}
 	if m.LatestOnly {
 		w = w.Varint(3200, protowire.EncodeBool(m.LatestOnly))
@@ -4668,15 +4635,6 @@ func putJob(w field.Writer, m *orrerypb.Job) field.Writer {
 	if m.ResourceQueue != 0 {
 		w = w.Varint(2264, uint64(m.ResourceQueue))
 	}
-	if m.FormerUntil != 0 {
-		w = w.Varint(2256, uint64(m.FormerUntil))
-	}
-	if m.FormerRules != 0 {
-		w = w.Varint(2248, uint64(m.FormerRules))
-	}
-	if m.Rules != 0 {
-		w = w.Varint(2240, uint64(m.Rules))
-	}
 	if m.StopAfter != 0 {
 		w = w.Varint(1784, uint64(m.StopAfter))
 	}
@@ -4688,9 +4646,6 @@ func putJob(w field.Writer, m *orrerypb.Job) field.Writer {
 	}
 	if m.Each != nil {
 		w = PutNested(w, m.Each).Wrap(1762, w.Free())
-	}
-	if m.Legacy {
-		w = w.Varint(760, protowire.EncodeBool(m.Legacy))
 	}
 	if m.PauseAfter != 0 {
 		w = w.Varint(392, uint64(m.PauseAfter))
@@ -5061,8 +5016,6 @@ func mergeJob(m *orrerypb.Job, b []byte, depth int) bool {
 			m.Uses[k] = v
 		case 392:
 			m.PauseAfter = int64(r.Varint())
-		case 760:
-			m.Legacy = r.Varint() != 0
 		case 1762:
 			if m.Each == nil {
 				m.Each = new(orrerypb.Each)
@@ -5074,12 +5027,6 @@ func mergeJob(m *orrerypb.Job, b []byte, depth int) bool {
 			m.ParallelPercent = r.Varint() != 0
 		case 1784:
 			m.StopAfter = int64(r.Varint())
-		case 2240:
-			m.Rules = uint32(r.Varint())
-		case 2248:
-			m.FormerRules = uint32(r.Varint())
-		case 2256:
-			m.FormerUntil = int32(r.Varint())
 		case 2264:
 			m.ResourceQueue = int64(r.Varint())
 		case 2882:
@@ -5097,6 +5044,8 @@ func mergeJob(m *orrerypb.Job, b []byte, depth int) bool {
 			r.Require(MergeNested(m.Approval, r.Bytes(), depth-1))
 		case 3200:
 			m.LatestOnly = r.Varint() != 0
+		case 4160:
+			m.WorkingDays = uint32(r.Varint())
 		default:
 			return false
 		}
@@ -5213,16 +5162,12 @@ func cloneJob(m *orrerypb.Job) *orrerypb.Job {
 		}
 	}
 	c.PauseAfter = m.PauseAfter
-	c.Legacy = m.Legacy
 	if m.Each != nil {
 		c.Each = field.OrNew(Clone(m.Each))
 	}
 	c.Parallel = m.Parallel
 	c.ParallelPercent = m.ParallelPercent
 	c.StopAfter = m.StopAfter
-	c.Rules = m.Rules
-	c.FormerRules = m.FormerRules
-	c.FormerUntil = m.FormerUntil
 	c.ResourceQueue = m.ResourceQueue
 	if len(m.Canary) > 0 {
 		c.Canary = make([]*orrerypb.CanaryStep, len(m.Canary))
@@ -5236,6 +5181,7 @@ func cloneJob(m *orrerypb.Job) *orrerypb.Job {
 		c.Approval = field.OrNew(Clone(m.Approval))
 	}
 	c.LatestOnly = m.LatestOnly
+	c.WorkingDays = m.WorkingDays
 	if b := *unknownJob.In(m); len(b) > 0 {
 		*unknownJob.In(c) = append([]byte{}, b...)
 	}
@@ -5559,18 +5505,6 @@ func sizeJobRecord(m *orrerypb.JobRecord) int {
 			n += 1 + protowire.SizeBytes(Size(v))
 		}
 	}
-	if m.LegacyKnown {
-		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.LegacyKnown))
-	}
-	if m.LegacyKept {
-		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.LegacyKept))
-	}
-	if m.Rules != 0 {
-		n += 2 + protowire.SizeVarint(uint64(m.Rules))
-	}
-	if m.DatesMoved {
-		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.DatesMoved))
-	}
 	if m.Editor != nil {
 		n += 2 + protowire.SizeBytes(sizeAuthor(m.Editor))
 	}
@@ -5586,18 +5520,6 @@ func putJobRecord(w field.Writer, m *orrerypb.JobRecord) field.Writer {
 	}
 	if m.Editor != nil {
 		w = putAuthor(w, m.Editor).Wrap(2882, w.Free())
-	}
-	if m.DatesMoved {
-		w = w.Varint(2248, protowire.EncodeBool(m.DatesMoved))
-	}
-	if m.Rules != 0 {
-		w = w.Varint(2240, uint64(m.Rules))
-	}
-	if m.LegacyKept {
-		w = w.Varint(768, protowire.EncodeBool(m.LegacyKept))
-	}
-	if m.LegacyKnown {
-		w = w.Varint(760, protowire.EncodeBool(m.LegacyKnown))
 	}
 	if len(m.FormerTriggers) > 0 {
 		for i := len(m.FormerTriggers) - 1; i >= 0; i-- {
@@ -5685,14 +5607,6 @@ func mergeJobRecord(m *orrerypb.JobRecord, b []byte, depth int) bool {
 			v := new(orrerypb.FormerTrigger)
 			r.Require(MergeNested(v, r.Bytes(), depth-1))
 			m.FormerTriggers = append(m.FormerTriggers, v)
-		case 760:
-			m.LegacyKnown = r.Varint() != 0
-		case 768:
-			m.LegacyKept = r.Varint() != 0
-		case 2240:
-			m.Rules = uint32(r.Varint())
-		case 2248:
-			m.DatesMoved = r.Varint() != 0
 		case 2882:
 			if m.Editor == nil {
 				m.Editor = new(orrerypb.Author)
@@ -5734,10 +5648,6 @@ func cloneJobRecord(m *orrerypb.JobRecord) *orrerypb.JobRecord {
 			c.FormerTriggers[i] = field.OrNew(Clone(v))
 		}
 	}
-	c.LegacyKnown = m.LegacyKnown
-	c.LegacyKept = m.LegacyKept
-	c.Rules = m.Rules
-	c.DatesMoved = m.DatesMoved
 	if m.Editor != nil {
 		c.Editor = field.OrNew(cloneAuthor(m.Editor))
 	}
@@ -5843,9 +5753,6 @@ func sizeJobState(m *orrerypb.JobState) int {
 	if m.Over {
 		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.Over))
 	}
-	if m.SkipsApart {
-		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.SkipsApart))
-	}
 	if m.Oldest != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.Oldest))
 	}
@@ -5944,9 +5851,6 @@ func sizeJobState(m *orrerypb.JobState) int {
 			n += 2 + protowire.SizeBytes(sizeFiredSpan(v))
 		}
 	}
-	if m.FiredKnown {
-		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.FiredKnown))
-	}
 	if m.Held != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.Held))
 	}
@@ -6000,9 +5904,6 @@ func sizeJobState(m *orrerypb.JobState) int {
 	}
 	if m.DoubtUntilNs != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.DoubtUntilNs))
-	}
-	if m.UndoneKnown {
-		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.UndoneKnown))
 	}
 	if m.Undone != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.Undone))
@@ -6096,9 +5997,6 @@ func putJobState(w field.Writer, m *orrerypb.JobState) field.Writer {
 	if m.Undone != 0 {
 		w = w.Varint(2568, uint64(m.Undone))
 	}
-	if m.UndoneKnown {
-		w = w.Varint(2560, protowire.EncodeBool(m.UndoneKnown))
-	}
 	if m.DoubtUntilNs != 0 {
 		w = w.Varint(2488, uint64(m.DoubtUntilNs))
 	}
@@ -6152,9 +6050,6 @@ func putJobState(w field.Writer, m *orrerypb.JobState) field.Writer {
 	}
 	if m.Held != 0 {
 		w = w.Varint(664, uint64(m.Held))
-	}
-	if m.FiredKnown {
-		w = w.Varint(656, protowire.EncodeBool(m.FiredKnown))
 	}
 	if len(m.Early) > 0 {
 		for i := len(m.Early) - 1; i >= 0; i-- {
@@ -6253,9 +6148,6 @@ func putJobState(w field.Writer, m *orrerypb.JobState) field.Writer {
 	}
 	if m.Oldest != 0 {
 		w = w.Varint(216, uint64(m.Oldest))
-	}
-	if m.SkipsApart {
-		w = w.Varint(208, protowire.EncodeBool(m.SkipsApart))
 	}
 	if m.Over {
 		w = w.Varint(200, protowire.EncodeBool(m.Over))
@@ -6390,8 +6282,6 @@ func mergeJobState(m *orrerypb.JobState, b []byte, depth int) bool {
 			m.LastSkip = uint64(r.Varint())
 		case 200:
 			m.Over = r.Varint() != 0
-		case 208:
-			m.SkipsApart = r.Varint() != 0
 		case 216:
 			m.Oldest = uint64(r.Varint())
 		case 224:
@@ -6470,8 +6360,6 @@ func mergeJobState(m *orrerypb.JobState, b []byte, depth int) bool {
 			v := new(orrerypb.FiredSpan)
 			r.Require(mergeFiredSpan(v, r.Bytes(), depth-1))
 			m.Fired = append(m.Fired, v)
-		case 656:
-			m.FiredKnown = r.Varint() != 0
 		case 650:
 			v := new(orrerypb.FiredSpan)
 			r.Require(mergeFiredSpan(v, r.Bytes(), depth-1))
@@ -6525,8 +6413,6 @@ func mergeJobState(m *orrerypb.JobState, b []byte, depth int) bool {
 			m.BookingsHeld = uint64(r.Varint())
 		case 2488:
 			m.DoubtUntilNs = int64(r.Varint())
-		case 2560:
-			m.UndoneKnown = r.Varint() != 0
 		case 2568:
 			m.Undone = uint64(r.Varint())
 		case 2576:
@@ -6598,7 +6484,6 @@ func cloneJobState(m *orrerypb.JobState) *orrerypb.JobState {
 	c.LastFailure = m.LastFailure
 	c.LastSkip = m.LastSkip
 	c.Over = m.Over
-	c.SkipsApart = m.SkipsApart
 	c.Oldest = m.Oldest
 	c.MovedNs = m.MovedNs
 	if m.Succeeded != nil {
@@ -6649,7 +6534,6 @@ func cloneJobState(m *orrerypb.JobState) *orrerypb.JobState {
 			c.Early[i] = field.OrNew(cloneFiredSpan(v))
 		}
 	}
-	c.FiredKnown = m.FiredKnown
 	c.Held = m.Held
 	if len(m.RecentMs) > 0 {
 		c.RecentMs = append(c.RecentMs, m.RecentMs...)
@@ -6679,7 +6563,6 @@ func cloneJobState(m *orrerypb.JobState) *orrerypb.JobState {
 	}
 	c.BookingsHeld = m.BookingsHeld
 	c.DoubtUntilNs = m.DoubtUntilNs
-	c.UndoneKnown = m.UndoneKnown
 	c.Undone = m.Undone
 	c.UndoneDropped = m.UndoneDropped
 	c.UndoneDroppedNs = m.UndoneDroppedNs
@@ -10955,8 +10838,8 @@ func sizeHeartbeat(m *orrerypb.Heartbeat) int {
 	if m.Slots != 0 {
 		n += 1 + protowire.SizeVarint(uint64(m.Slots))
 	}
-	if len(m.Executors) > 0 {
-		for _, v := range m.Executors {
+	if len(m.FormerExecutors) > 0 {
+		for _, v := range m.FormerExecutors {
 			n += 1 + protowire.SizeBytes(len(v))
 		}
 	}
@@ -10980,9 +10863,6 @@ func sizeHeartbeat(m *orrerypb.Heartbeat) int {
 			n += 2 + protowire.SizeBytes(1+protowire.SizeBytes(len(k))+1+protowire.SizeVarint(uint64(v)))
 		}
 	}
-	if m.KnowsParams {
-		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.KnowsParams))
-	}
 	if m.Watching != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.Watching))
 	}
@@ -10993,9 +10873,6 @@ func sizeHeartbeat(m *orrerypb.Heartbeat) int {
 	}
 	if len(m.RunAs) > 0 {
 		n += 2 + protowire.SizeBytes(len(m.RunAs))
-	}
-	if m.AcceptsOffers {
-		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.AcceptsOffers))
 	}
 	if len(m.Lineage) > 0 {
 		packed := 0
@@ -11010,20 +10887,11 @@ func sizeHeartbeat(m *orrerypb.Heartbeat) int {
 	if m.RoundTripNs != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.RoundTripNs))
 	}
-	if m.KnowsItems {
-		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.KnowsItems))
-	}
-	if m.PreparesCalls {
-		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.PreparesCalls))
-	}
 	if m.DenseCalls {
 		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.DenseCalls))
 	}
 	if m.Admission != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.Admission))
-	}
-	if m.Features != 0 {
-		n += 2 + protowire.SizeVarint(uint64(m.Features))
 	}
 	if len(m.Trouble) > 0 {
 		n += 2 + protowire.SizeBytes(len(m.Trouble))
@@ -11033,6 +10901,11 @@ func sizeHeartbeat(m *orrerypb.Heartbeat) int {
 	}
 	if m.NoPods {
 		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.NoPods))
+	}
+	if len(m.Executors) > 0 {
+		for _, v := range m.Executors {
+			n += 2 + protowire.SizeBytes(len(v))
+		}
 	}
 	return n
 }
@@ -11044,6 +10917,11 @@ func putHeartbeat(w field.Writer, m *orrerypb.Heartbeat) field.Writer {
 	if b := *unknownHeartbeat.In(m); len(b) > 0 {
 		w = w.Raw(b)
 	}
+	if len(m.Executors) > 0 {
+		for i := len(m.Executors) - 1; i >= 0; i-- {
+			w = w.Text(4162, m.Executors[i])
+		}
+	}
 	if m.NoPods {
 		w = w.Varint(3688, protowire.EncodeBool(m.NoPods))
 	}
@@ -11053,20 +10931,11 @@ func putHeartbeat(w field.Writer, m *orrerypb.Heartbeat) field.Writer {
 	if len(m.Trouble) > 0 {
 		w = w.Text(3202, m.Trouble)
 	}
-	if m.Features != 0 {
-		w = w.Varint(2400, uint64(m.Features))
-	}
 	if m.Admission != 0 {
 		w = w.Varint(2080, uint64(m.Admission))
 	}
 	if m.DenseCalls {
 		w = w.Varint(2008, protowire.EncodeBool(m.DenseCalls))
-	}
-	if m.PreparesCalls {
-		w = w.Varint(2000, protowire.EncodeBool(m.PreparesCalls))
-	}
-	if m.KnowsItems {
-		w = w.Varint(1760, protowire.EncodeBool(m.KnowsItems))
 	}
 	if m.RoundTripNs != 0 {
 		w = w.Varint(664, uint64(m.RoundTripNs))
@@ -11081,9 +10950,6 @@ func putHeartbeat(w field.Writer, m *orrerypb.Heartbeat) field.Writer {
 		}
 		w = w.Wrap(650, end)
 	}
-	if m.AcceptsOffers {
-		w = w.Varint(640, protowire.EncodeBool(m.AcceptsOffers))
-	}
 	if len(m.RunAs) > 0 {
 		w = w.Text(482, m.RunAs)
 	}
@@ -11097,9 +10963,6 @@ func putHeartbeat(w field.Writer, m *orrerypb.Heartbeat) field.Writer {
 	}
 	if m.Watching != 0 {
 		w = w.Varint(160, uint64(m.Watching))
-	}
-	if m.KnowsParams {
-		w = w.Varint(152, protowire.EncodeBool(m.KnowsParams))
 	}
 	if len(m.Resources) > 0 {
 		for _, k := range field.Descending(make([]string, 0, 8), m.Resources) {
@@ -11124,9 +10987,9 @@ func putHeartbeat(w field.Writer, m *orrerypb.Heartbeat) field.Writer {
 	if m.ApplyVersion != 0 {
 		w = w.Varint(104, uint64(m.ApplyVersion))
 	}
-	if len(m.Executors) > 0 {
-		for i := len(m.Executors) - 1; i >= 0; i-- {
-			w = w.Text(98, m.Executors[i])
+	if len(m.FormerExecutors) > 0 {
+		for i := len(m.FormerExecutors) - 1; i >= 0; i-- {
+			w = w.Text(98, m.FormerExecutors[i])
 		}
 	}
 	if m.Slots != 0 {
@@ -11198,6 +11061,9 @@ func mergeHeartbeat(m *orrerypb.Heartbeat, b []byte, depth int) bool {
 			m.Slots = uint32(r.Varint())
 		case 98:
 			v := r.Text()
+			m.FormerExecutors = append(m.FormerExecutors, v)
+		case 4162:
+			v := r.Text()
 			m.Executors = append(m.Executors, v)
 		case 104:
 			m.ApplyVersion = uint32(r.Varint())
@@ -11220,8 +11086,6 @@ func mergeHeartbeat(m *orrerypb.Heartbeat, b []byte, depth int) bool {
 				m.Resources = map[string]int64{}
 			}
 			m.Resources[k] = v
-		case 152:
-			m.KnowsParams = r.Varint() != 0
 		case 160:
 			m.Watching = uint64(r.Varint())
 		case 170:
@@ -11237,8 +11101,6 @@ func mergeHeartbeat(m *orrerypb.Heartbeat, b []byte, depth int) bool {
 			m.WatchProblems[k] = v
 		case 482:
 			m.RunAs = r.Text()
-		case 640:
-			m.AcceptsOffers = r.Varint() != 0
 		case 650:
 			list := r.Bytes()
 			m.Lineage = slices.Grow(m.Lineage, min(len(list), 64))
@@ -11251,16 +11113,10 @@ func mergeHeartbeat(m *orrerypb.Heartbeat, b []byte, depth int) bool {
 			m.Lags = r.Varint() != 0
 		case 664:
 			m.RoundTripNs = int64(r.Varint())
-		case 2000:
-			m.PreparesCalls = r.Varint() != 0
 		case 2008:
 			m.DenseCalls = r.Varint() != 0
-		case 1760:
-			m.KnowsItems = r.Varint() != 0
 		case 2080:
 			m.Admission = uint64(r.Varint())
-		case 2400:
-			m.Features = uint64(r.Varint())
 		case 3682:
 			m.OnlySu = r.Text()
 		case 3688:
@@ -11295,8 +11151,8 @@ func cloneHeartbeat(m *orrerypb.Heartbeat) *orrerypb.Heartbeat {
 		}
 	}
 	c.Slots = m.Slots
-	if len(m.Executors) > 0 {
-		c.Executors = append(c.Executors, m.Executors...)
+	if len(m.FormerExecutors) > 0 {
+		c.FormerExecutors = append(c.FormerExecutors, m.FormerExecutors...)
 	}
 	c.ApplyVersion = m.ApplyVersion
 	c.Boot = m.Boot
@@ -11309,7 +11165,6 @@ func cloneHeartbeat(m *orrerypb.Heartbeat) *orrerypb.Heartbeat {
 			c.Resources[k] = v
 		}
 	}
-	c.KnowsParams = m.KnowsParams
 	c.Watching = m.Watching
 	if len(m.WatchProblems) > 0 {
 		c.WatchProblems = make(map[string]string, len(m.WatchProblems))
@@ -11318,20 +11173,19 @@ func cloneHeartbeat(m *orrerypb.Heartbeat) *orrerypb.Heartbeat {
 		}
 	}
 	c.RunAs = m.RunAs
-	c.AcceptsOffers = m.AcceptsOffers
 	if len(m.Lineage) > 0 {
 		c.Lineage = append(c.Lineage, m.Lineage...)
 	}
 	c.Lags = m.Lags
 	c.RoundTripNs = m.RoundTripNs
-	c.KnowsItems = m.KnowsItems
-	c.PreparesCalls = m.PreparesCalls
 	c.DenseCalls = m.DenseCalls
 	c.Admission = m.Admission
-	c.Features = m.Features
 	c.Trouble = m.Trouble
 	c.OnlySu = m.OnlySu
 	c.NoPods = m.NoPods
+	if len(m.Executors) > 0 {
+		c.Executors = append(c.Executors, m.Executors...)
+	}
 	if b := *unknownHeartbeat.In(m); len(b) > 0 {
 		*unknownHeartbeat.In(c) = append([]byte{}, b...)
 	}
@@ -11478,6 +11332,9 @@ func sizeHeartbeatGranted(m *orrerypb.HeartbeatGranted) int {
 	if m.Scoped {
 		n += 1 + protowire.SizeVarint(protowire.EncodeBool(m.Scoped))
 	}
+	if m.Converting {
+		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.Converting))
+	}
 	return n
 }
 
@@ -11487,6 +11344,9 @@ func putHeartbeatGranted(w field.Writer, m *orrerypb.HeartbeatGranted) field.Wri
 	}
 	if b := *unknownHeartbeatGranted.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.Converting {
+		w = w.Varint(128, protowire.EncodeBool(m.Converting))
 	}
 	if m.Scoped {
 		w = w.Varint(120, protowire.EncodeBool(m.Scoped))
@@ -11551,6 +11411,8 @@ func mergeHeartbeatGranted(m *orrerypb.HeartbeatGranted, b []byte, depth int) bo
 			m.ClockSet = uint64(r.Varint())
 		case 120:
 			m.Scoped = r.Varint() != 0
+		case 128:
+			m.Converting = r.Varint() != 0
 		default:
 			return false
 		}
@@ -11574,6 +11436,7 @@ func cloneHeartbeatGranted(m *orrerypb.HeartbeatGranted) *orrerypb.HeartbeatGran
 	c.TimeNs = m.TimeNs
 	c.ClockSet = m.ClockSet
 	c.Scoped = m.Scoped
+	c.Converting = m.Converting
 	if b := *unknownHeartbeatGranted.In(m); len(b) > 0 {
 		*unknownHeartbeatGranted.In(c) = append([]byte{}, b...)
 	}
@@ -11871,9 +11734,6 @@ func sizeRunAttempt(m *orrerypb.RunAttempt) int {
 	if m.HandOver != nil {
 		n += 2 + protowire.SizeBytes(Size(m.HandOver))
 	}
-	if m.Legacy {
-		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.Legacy))
-	}
 	if m.ArchivesOutput {
 		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.ArchivesOutput))
 	}
@@ -11939,9 +11799,6 @@ func putRunAttempt(w field.Writer, m *orrerypb.RunAttempt) field.Writer {
 	}
 	if m.ArchivesOutput {
 		w = w.Varint(1520, protowire.EncodeBool(m.ArchivesOutput))
-	}
-	if m.Legacy {
-		w = w.Varint(760, protowire.EncodeBool(m.Legacy))
 	}
 	if m.HandOver != nil {
 		w = PutNested(w, m.HandOver).Wrap(722, w.Free())
@@ -12125,8 +11982,6 @@ func mergeRunAttempt(m *orrerypb.RunAttempt, b []byte, depth int) bool {
 				m.Confinement = new(orrerypb.Confinement)
 			}
 			r.Require(MergeNested(m.Confinement, r.Bytes(), depth-1))
-		case 760:
-			m.Legacy = r.Varint() != 0
 		case 2242:
 			v := r.Text()
 			m.SlashParams = append(m.SlashParams, v)
@@ -12215,7 +12070,6 @@ func cloneRunAttempt(m *orrerypb.RunAttempt) *orrerypb.RunAttempt {
 	if m.HandOver != nil {
 		c.HandOver = field.OrNew(Clone(m.HandOver))
 	}
-	c.Legacy = m.Legacy
 	c.ArchivesOutput = m.ArchivesOutput
 	c.Index = m.Index
 	c.Total = m.Total
@@ -14395,12 +14249,6 @@ func sizePutJobRequest(m *orrerypb.PutJobRequest) int {
 	if m.Tally != nil {
 		n += 1 + protowire.SizeBytes(Size(m.Tally))
 	}
-	if m.KnowsRules {
-		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.KnowsRules))
-	}
-	if m.KnowsVersion9 {
-		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.KnowsVersion9))
-	}
 	return n
 }
 
@@ -14410,12 +14258,6 @@ func putPutJobRequest(w field.Writer, m *orrerypb.PutJobRequest) field.Writer {
 	}
 	if b := *unknownPutJobRequest.In(m); len(b) > 0 {
 		w = w.Raw(b)
-	}
-	if m.KnowsVersion9 {
-		w = w.Varint(3200, protowire.EncodeBool(m.KnowsVersion9))
-	}
-	if m.KnowsRules {
-		w = w.Varint(2240, protowire.EncodeBool(m.KnowsRules))
 	}
 	if m.Tally != nil {
 		w = PutNested(w, m.Tally).Wrap(34, w.Free())
@@ -14451,10 +14293,6 @@ func mergePutJobRequest(m *orrerypb.PutJobRequest, b []byte, depth int) bool {
 				m.Tally = new(orrerypb.Tally)
 			}
 			r.Require(MergeNested(m.Tally, r.Bytes(), depth-1))
-		case 2240:
-			m.KnowsRules = r.Varint() != 0
-		case 3200:
-			m.KnowsVersion9 = r.Varint() != 0
 		default:
 			return false
 		}
@@ -14475,8 +14313,6 @@ func clonePutJobRequest(m *orrerypb.PutJobRequest) *orrerypb.PutJobRequest {
 	if m.Tally != nil {
 		c.Tally = field.OrNew(Clone(m.Tally))
 	}
-	c.KnowsRules = m.KnowsRules
-	c.KnowsVersion9 = m.KnowsVersion9
 	if b := *unknownPutJobRequest.In(m); len(b) > 0 {
 		*unknownPutJobRequest.In(c) = append([]byte{}, b...)
 	}
@@ -14707,11 +14543,6 @@ func sizeResponse(m *orrerypb.Response) int {
 	if m.Scoped {
 		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.Scoped))
 	}
-	if len(m.Dropped) > 0 {
-		for _, v := range m.Dropped {
-			n += 2 + protowire.SizeBytes(Size(v))
-		}
-	}
 	if len(m.Concerns) > 0 {
 		for _, v := range m.Concerns {
 			n += 2 + protowire.SizeBytes(Size(v))
@@ -14806,6 +14637,14 @@ func sizeResponse(m *orrerypb.Response) int {
 			n += 2 + protowire.SizeBytes(len(v))
 		}
 	}
+	if len(m.UpgradeNotes) > 0 {
+		for _, v := range m.UpgradeNotes {
+			n += 2 + protowire.SizeBytes(Size(v))
+		}
+	}
+	if m.MoreUpgradeNotes != 0 {
+		n += 2 + protowire.SizeVarint(uint64(m.MoreUpgradeNotes))
+	}
 	return n
 }
 
@@ -14815,6 +14654,14 @@ func putResponse(w field.Writer, m *orrerypb.Response) field.Writer {
 	}
 	if b := *unknownResponse.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.MoreUpgradeNotes != 0 {
+		w = w.Varint(4168, uint64(m.MoreUpgradeNotes))
+	}
+	if len(m.UpgradeNotes) > 0 {
+		for i := len(m.UpgradeNotes) - 1; i >= 0; i-- {
+			w = PutNested(w, m.UpgradeNotes[i]).Wrap(4162, w.Free())
+		}
 	}
 	if len(m.PlainFailures) > 0 {
 		for i := len(m.PlainFailures) - 1; i >= 0; i-- {
@@ -14908,11 +14755,6 @@ func putResponse(w field.Writer, m *orrerypb.Response) field.Writer {
 	if len(m.Concerns) > 0 {
 		for i := len(m.Concerns) - 1; i >= 0; i-- {
 			w = PutNested(w, m.Concerns[i]).Wrap(730, w.Free())
-		}
-	}
-	if len(m.Dropped) > 0 {
-		for i := len(m.Dropped) - 1; i >= 0; i-- {
-			w = PutNested(w, m.Dropped[i]).Wrap(722, w.Free())
 		}
 	}
 	if m.Scoped {
@@ -15132,10 +14974,6 @@ func mergeResponse(m *orrerypb.Response, b []byte, depth int) bool {
 			v := new(orrerypb.Objection)
 			r.Require(MergeNested(v, r.Bytes(), depth-1))
 			m.Objections = append(m.Objections, v)
-		case 722:
-			v := new(orrerypb.DroppedWrite)
-			r.Require(MergeNested(v, r.Bytes(), depth-1))
-			m.Dropped = append(m.Dropped, v)
 		case 730:
 			v := new(orrerypb.Concern)
 			r.Require(MergeNested(v, r.Bytes(), depth-1))
@@ -15214,6 +15052,12 @@ func mergeResponse(m *orrerypb.Response, b []byte, depth int) bool {
 			v := new(orrerypb.ConfiguredSettings)
 			r.Require(mergeConfiguredSettings(v, r.Bytes(), depth-1))
 			m.Configured = append(m.Configured, v)
+		case 4162:
+			v := new(orrerypb.UpgradeNote)
+			r.Require(MergeNested(v, r.Bytes(), depth-1))
+			m.UpgradeNotes = append(m.UpgradeNotes, v)
+		case 4168:
+			m.MoreUpgradeNotes = uint64(r.Varint())
 		default:
 			return false
 		}
@@ -15330,12 +15174,6 @@ func cloneResponse(m *orrerypb.Response) *orrerypb.Response {
 		}
 	}
 	c.Scoped = m.Scoped
-	if len(m.Dropped) > 0 {
-		c.Dropped = make([]*orrerypb.DroppedWrite, len(m.Dropped))
-		for i, v := range m.Dropped {
-			c.Dropped[i] = field.OrNew(Clone(v))
-		}
-	}
 	if len(m.Concerns) > 0 {
 		c.Concerns = make([]*orrerypb.Concern, len(m.Concerns))
 		for i, v := range m.Concerns {
@@ -15430,6 +15268,13 @@ func cloneResponse(m *orrerypb.Response) *orrerypb.Response {
 	if len(m.PlainFailures) > 0 {
 		c.PlainFailures = append(c.PlainFailures, m.PlainFailures...)
 	}
+	if len(m.UpgradeNotes) > 0 {
+		c.UpgradeNotes = make([]*orrerypb.UpgradeNote, len(m.UpgradeNotes))
+		for i, v := range m.UpgradeNotes {
+			c.UpgradeNotes[i] = field.OrNew(Clone(v))
+		}
+	}
+	c.MoreUpgradeNotes = m.MoreUpgradeNotes
 	if b := *unknownResponse.In(m); len(b) > 0 {
 		*unknownResponse.In(c) = append([]byte{}, b...)
 	}
@@ -15473,9 +15318,6 @@ func sizeJobView(m *orrerypb.JobView) int {
 			n += 1 + protowire.SizeBytes(sizeJobRecord(v))
 		}
 	}
-	if m.Needs != 0 {
-		n += 2 + protowire.SizeVarint(uint64(m.Needs))
-	}
 	return n
 }
 
@@ -15485,9 +15327,6 @@ func putJobView(w field.Writer, m *orrerypb.JobView) field.Writer {
 	}
 	if b := *unknownJobView.In(m); len(b) > 0 {
 		w = w.Raw(b)
-	}
-	if m.Needs != 0 {
-		w = w.Varint(2400, uint64(m.Needs))
 	}
 	if len(m.Former) > 0 {
 		for i := len(m.Former) - 1; i >= 0; i-- {
@@ -15530,8 +15369,6 @@ func mergeJobView(m *orrerypb.JobView, b []byte, depth int) bool {
 			v := new(orrerypb.JobRecord)
 			r.Require(mergeJobRecord(v, r.Bytes(), depth-1))
 			m.Former = append(m.Former, v)
-		case 2400:
-			m.Needs = uint64(r.Varint())
 		default:
 			return false
 		}
@@ -15559,7 +15396,6 @@ func cloneJobView(m *orrerypb.JobView) *orrerypb.JobView {
 			c.Former[i] = field.OrNew(cloneJobRecord(v))
 		}
 	}
-	c.Needs = m.Needs
 	if b := *unknownJobView.In(m); len(b) > 0 {
 		*unknownJobView.In(c) = append([]byte{}, b...)
 	}

@@ -179,7 +179,7 @@ func (n Notify) warnWhen() string {
 // adds two rules to [Notify.Receivers]: the defaults for missed runs, and that the shared receivers hear of a stuck run unless
 // the job has NotifyNever. j must have its defaults.
 func (j Job) Receivers(c ClusterNotify, o Occasion) (own bool, members Audience) {
-	own, members = FormerReceivers(j, c, o)
+	own, members = j.chosenReceivers(c, o)
 	if (o.News|o.Recovers)&NewsStuck == 0 {
 		return own, members
 	}
@@ -192,17 +192,16 @@ func (j Job) Receivers(c ClusterNotify, o Occasion) (own bool, members Audience)
 	if j.Notify.On == NotifyFailure && o.News == NewsStuck {
 		j.Notify.On = NotifyDefault
 	}
-	_, members = FormerReceivers(j, c, o)
+	_, members = j.chosenReceivers(c, o)
 	return own, members
 }
 
-// FormerReceivers is [Job.Receivers] in versions 7 and 8 of Apply, where a When of the job or the cluster leaves out
-// NewsStuck. Without a When:
+// chosenReceivers is [Job.Receivers] without the rule for stuck runs. Without a When:
 //
 //   - NewsMissed and NewsStuck are among the cluster's events.
 //   - A job with a StartDeadline has said that a missed run is as bad as a failure. So its own webhook is
 //     notified too, and NotifyFailure includes it.
-func FormerReceivers(j Job, c ClusterNotify, o Occasion) (own bool, members Audience) {
+func (j Job) chosenReceivers(c ClusterNotify, o Occasion) (own bool, members Audience) {
 	n := j.Notify
 	c.When = cmp.Or(c.When, defaultNews|NewsMissed|NewsStuck)
 	if o != (Occasion{News: NewsMissed}) || j.StartDeadline == 0 || n.When != 0 || n.On == NotifyNever {

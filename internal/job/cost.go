@@ -15,10 +15,10 @@ const (
 	PodCost     = 1 // it mostly idles, but for hours: 500 must fit into the four slots of a single core
 )
 
-// CostOf returns the cost of an attempt that asks for no slots. pods is as in [RunsPods].
-func CostOf(executor string, pods bool) int {
+// CostOf returns the cost of an attempt that asks for no slots.
+func CostOf(executor string) int {
 	switch {
-	case pods:
+	case executor == option.ExecutorKubernetes:
 		return PodCost
 	case option.IsCall(executor):
 		return CallCost
@@ -31,11 +31,11 @@ func Cost(j *Job) int {
 	if slots := j.Uses[placement.ResourceSlots]; slots != 0 {
 		return int(min(slots, math.MaxInt32/ProcessCost)) * ProcessCost
 	}
-	return CostOf(j.Executor, RunsPods(j))
+	return CostOf(j.Executor)
 }
 
 // TakesSlot reports whether an attempt of a job is a process on its member, and not a call or a pod.
-func TakesSlot(j *Job) bool { return CostOf(j.Executor, RunsPods(j)) == ProcessCost }
+func TakesSlot(j *Job) bool { return CostOf(j.Executor) == ProcessCost }
 
 // HolderOf returns whom the attempts of an execution of a job are charged to. values returns the values that all
 // attempts of the execution share, and is called only if a parameter chooses the host.

@@ -53,7 +53,7 @@ func NamesItemsFile(options map[string]string) (names bool) {
 
 // ReadsFiles reports whether the attempts of a job can be given a file.
 func ReadsFiles(j *Job) bool {
-	return j.Executor == option.ExecutorShell || option.IsContainer(j.meantExecutor())
+	return j.Executor == option.ExecutorShell || option.IsContainer(j.Executor)
 }
 
 func (j Job) checkMemberOf(ClusterConfig) error {

@@ -26,11 +26,14 @@ type Job struct {
 	Owner       string
 	OwnerEmail  string
 
-	Schedule  string // see schedule.Parse; "" only with Needs, Params or Triggers
-	Timezone  string // IANA name; "" is the one that Schedule names, or the cluster's
-	DST       schedule.DST
-	Days      schedule.Days // limits or moves the days of Schedule
-	ForDate   schedule.ForDate
+	Schedule string // see schedule.Parse; "" only with Needs, Params or Triggers
+	Timezone string // IANA name; "" is the one that Schedule names, or the cluster's
+	DST      schedule.DST
+	Days     schedule.Days // limits or moves the days of Schedule
+	ForDate  schedule.ForDate
+
+	WorkingDays schedule.WorkingDays // what W counts, with Days and ForDate
+
 	StartsAt  time.Time // no scheduled or chained runs before it; the anchor of @every; zero: none
 	ExpiresAt time.Time // no due time from then on; zero: none
 	Disabled  bool
@@ -94,15 +97,6 @@ type Job struct {
 	Notify Notify
 
 	Compat schedule.Compat // by default the cluster's
-
-	// Rules are those that give the job its meaning. The cluster sets them where the rules that a job was written under
-	// differ from the current ones in what it means.
-	Rules  schedule.Rules
-	Former schedule.FormerRules // set by the cluster when the job gets other Rules
-
-	// Legacy makes the options mean what they did before release 1.0.0: see [Job.LegacyChanges]. The cluster sets it
-	// for jobs that were stored then.
-	Legacy bool
 }
 
 // Overlap says what happens to a new execution while an older one of its job is open. An
@@ -209,9 +203,8 @@ func (j Job) ScheduleSpec(cfg ClusterConfig, created time.Time) schedule.Spec {
 		ExpiresAt: schedule.SpecNanos(j.ExpiresAt),
 		Stored:    !created.IsZero(),
 	}
-	if schedule.DependsOnRules(spec) { // otherwise equal schedules have equal specs
-		spec.Rules = j.Rules
-		spec.Former = j.Former
+	if schedule.CountsWorkingDays(spec) { // otherwise equal schedules have equal specs
+		spec.WorkingDays = j.WorkingDays
 	}
 	if !j.StartsAt.IsZero() {
 		spec.Anchor = spec.StartsAt
@@ -252,8 +245,7 @@ func (j Job) SameSchedule(other Job) bool {
 		j.ForDate == other.ForDate &&
 		j.StartsAt.Equal(other.StartsAt) &&
 		j.ExpiresAt.Equal(other.ExpiresAt) &&
-		((schedule.OrCurrent(j.Rules) == schedule.OrCurrent(other.Rules) && j.Former == other.Former) ||
-			!CountsWorkingDates(j))
+		j.WorkingDays == other.WorkingDays
 }
 
 // Location returns the time zone of the job's schedule: its Timezone, the zone that the schedule
@@ -292,15 +284,12 @@ func (j Job) Placement(cfg ClusterConfig) placement.Placement {
 		Targets:  j.Targets,
 		Executor: j.Executor,
 		Uses:     j.Uses,
-		Needs:    j.needs(),
-		Params:   j.TakesParams(),
-		Items:    !j.Each.IsZero(),
 		Job:      j.Name,
 		Host:     HolderOf(&j, j.Params.defaults).Host,
 		Scope:    j.Scope(),
 	}
 	placedAsInDkron := (cfg.DkronPlacement && j.Compat != schedule.CompatNone) || j.asDkron(cfg)
-	if placedAsInDkron && !p.Items && j.MemberOf == "" && placement.AskedCount(p.Tags) == 0 {
+	if placedAsInDkron && j.Each.IsZero() && j.MemberOf == "" && placement.AskedCount(p.Tags) == 0 {
 		p.Targets = placement.TargetsAll
 	}
 	return p

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"maps"
 	"reflect"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -97,22 +96,6 @@ func (n Notice) shownValues() shownValues {
 
 // ValuesText returns the run's values in one line, with secret ones masked, or "".
 func (n Notice) ValuesText() string { return n.shownValues().String() }
-
-// originField matches the use of a field that earlier releases do not have.
-var originField = regexp.MustCompile(`\{\{[^}]*\.(?:Values|Key|File)\b`)
-
-// NamesOrigin reports whether the webhook's templates use the values, key or file of a run.
-func (h Webhook) NamesOrigin() bool { return h.names(originField) }
-
-// linkField matches the use of the field that came with approvals.
-var linkField = regexp.MustCompile(`\{\{[^}]*\.Link\b`)
-
-// NamesLink reports whether a webhook's templates use the link to a run.
-func NamesLink(h Webhook) bool { return h.names(linkField) }
-
-func (h Webhook) names(field *regexp.Regexp) bool {
-	return slices.ContainsFunc(append(slices.Collect(maps.Values(h.Headers)), h.URL, h.Payload), field.MatchString)
-}
 
 // noticeFields are the field names that templates can use.
 var noticeFields = func() (names []string) {

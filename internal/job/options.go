@@ -32,8 +32,8 @@ func (j Job) optionProblems() iter.Seq[error] {
 				return
 			}
 		}
-		if set, ok := option.OfExecutor(j.meantExecutor()); ok {
-			config := j.checkedOptions()
+		if set, ok := option.OfExecutor(j.Executor); ok {
+			config := j.ExecutorConfig
 			if j.Compat == schedule.CompatDkron && !RunsPods(&j) { // Dkron has no pods
 				config, _ = option.EffectiveInDkron(set, config)
 			}
@@ -71,7 +71,7 @@ func (j Job) OptionWarnings() (all []string) {
 					" is not built in: it only works on members with a plugin of that name")
 		}
 	}
-	set, ok := option.OfExecutor(j.meantExecutor())
+	set, ok := option.OfExecutor(j.Executor)
 	if !ok {
 		return all
 	}
@@ -91,7 +91,7 @@ func (j Job) OptionWarnings() (all []string) {
 	for _, warning := range option.WarnReferences(set, j.ExecutorConfig) {
 		all = append(all, "executor_config: "+warning)
 	}
-	config := j.Translated().ExecutorConfig
+	config := j.ExecutorConfig
 	if j.Compat == schedule.CompatDkron {
 		all = append(all, j.warnSplit()...)
 		config = j.withDkronDefaults().ExecutorConfig
@@ -128,7 +128,7 @@ func (j Job) OuterVariables() []string {
 		(!strings.Contains(j.ExecutorConfig["command"], "$") && !strings.Contains(j.ExecutorConfig["env"], "$")) {
 		return nil
 	}
-	return option.OuterVariables(j.Translated().ExecutorConfig, j.Params.Names())
+	return option.OuterVariables(j.ExecutorConfig, j.Params.Names())
 }
 
 // CallsWithEffect reports whether a job makes an HTTP request that is not safe to repeat, such as a POST.

@@ -346,3 +346,21 @@ func TestVariablesAsPeopleWriteThem(t *testing.T) {
 		}
 	}
 }
+
+func shellJobWith(options ...string) Job {
+	j := Job{
+		Name:           "a",
+		Schedule:       "@daily",
+		Executor:       option.ExecutorShell,
+		ExecutorConfig: map[string]string{"command": "env"},
+	}
+	for pair := range slices.Chunk(options, 2) {
+		j.ExecutorConfig[pair[0]] = pair[1]
+	}
+	return j
+}
+
+func readShell(values map[string]string) *option.Values {
+	set, _ := option.OfExecutor(option.ExecutorShell)
+	return set.Read(values)
+}

@@ -48,6 +48,21 @@ func ParseParallel(text string) (Parallel, error) {
 // FansOut reports whether the job has each, parallel or stop_after. The slots of its runs then become due in order.
 func (j Job) FansOut() bool { return !j.Each.IsZero() || j.Parallel != Parallel{} || j.stops() }
 
+// LeavesHeadroom reports whether the job's items must leave some slots free for other work. That applies to a job with
+// "each" but no "parallel" limit.
+func LeavesHeadroom(j *Job) bool { return !j.Each.IsZero() && j.Parallel.N == 0 }
+
+// NamesIndex reports whether an option of the job names ORRERY_INDEX or ORRERY_TOTAL. A variable that only a script
+// reads is not seen.
+func NamesIndex(j *Job) bool {
+	for _, text := range j.ExecutorConfig {
+		if strings.Contains(text, "ORRERY_INDEX") || strings.Contains(text, "ORRERY_TOTAL") {
+			return true
+		}
+	}
+	return false
+}
+
 // FansOutOver reports whether a job fans out over members, or else over items.
 func FansOutOver(j *Job, members bool) bool { return j.FansOut() && j.Each.IsZero() == members }
 

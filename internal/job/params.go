@@ -277,9 +277,6 @@ func (j Job) TakesParams() bool {
 
 // paramsInOptions returns the names in the references of the job's options.
 func (j Job) paramsInOptions() []string {
-	if j.Legacy {
-		return nil
-	}
 	return option.ParamNames(j.ExecutorConfig)
 }
 
@@ -295,10 +292,8 @@ func (j Job) checkParamsInOptions() error {
 
 // warnParams warns of parameters that get another value than they seem to, or none.
 func (j Job) warnParams() (all []string) {
-	if j.Rules != schedule.Rules6 {
-		for _, name := range ambiguousPathParams(j) {
-			all = append(all, "params."+name+": it is in the middle of the url's path, so a value with / fails its run; write slash: allow for values such as acme/shop, or else slash: refuse")
-		}
+	for _, name := range ambiguousPathParams(j) {
+		all = append(all, "params."+name+": it is in the middle of the url's path, so a value with / fails its run; write slash: allow for values such as acme/shop, or else slash: refuse")
 	}
 	for _, name := range j.Params.Names() {
 		p := j.Params[name]
@@ -344,26 +339,13 @@ func (j Job) freeParams() []string {
 // free text can.
 func (j Job) warnSecondShell() []string {
 	free := j.freeParams()
-	if len(free) == 0 || (j.Executor != option.ExecutorShell && !option.IsContainer(j.meantExecutor())) {
+	if len(free) == 0 || (j.Executor != option.ExecutorShell && !option.IsContainer(j.Executor)) {
 		return nil
 	}
 	if option.FillsArguments(j.Executor, j.ExecutorConfig) {
 		return option.WarnScriptArgument(j.ExecutorConfig, free)
 	}
 	return option.WarnSecondShell(j.ExecutorConfig["command"], free)
-}
-
-// HasArguments reports whether the job has the executor docker, with args or an entrypoint.
-func (j Job) HasArguments() bool {
-	return !j.Legacy && option.HasArguments(j.Executor, j.ExecutorConfig)
-}
-
-// AttemptOptions returns the options to send to a member: one whose release would ignore some of them fails to start.
-func (j Job) AttemptOptions() map[string]string {
-	if !j.HasArguments() {
-		return j.ExecutorConfig
-	}
-	return option.Guard(j.ExecutorConfig)
 }
 
 // ConnectionOptions returns the options with which a member can connect for a call before it starts, and a key that is
@@ -374,7 +356,7 @@ func (j Job) ConnectionOptions() (options map[string]string, key string) {
 
 // checkArguments rejects values that a container's arguments cannot have.
 func (j Job) checkArguments() error {
-	if j.Legacy || !option.FillsArguments(j.meantExecutor(), j.ExecutorConfig) {
+	if !option.FillsArguments(j.Executor, j.ExecutorConfig) {
 		return nil
 	}
 	isSecret := map[string]bool{}

@@ -535,19 +535,16 @@ func TestWhichValuesMayHaveASlashWithinAPath(t *testing.T) {
 	config := map[string]string{"url": `http://h/repos/{{param "v"}}/dispatches`}
 	for name, c := range map[string]struct {
 		param         Param
-		rules         schedule.Rules
 		warns, passes bool
 	}{
-		"by default":               {warns: true},
-		"allowed":                  {param: Param{Slash: SlashAllow}, passes: true},
-		"refused":                  {param: Param{Slash: SlashRefuse}},
-		"a number":                 {param: Param{Type: ParamNumber}},
-		"choices without one":      {param: Param{Choices: []string{"a"}}},
-		"choices with one":         {param: Param{Choices: []string{"a/b"}}, warns: true},
-		"under the rules of 1.0.0": {rules: schedule.Rules6, passes: true},
-		"refused under them":       {param: Param{Slash: SlashRefuse}, rules: schedule.Rules6},
+		"by default":          {warns: true},
+		"allowed":             {param: Param{Slash: SlashAllow}, passes: true},
+		"refused":             {param: Param{Slash: SlashRefuse}},
+		"a number":            {param: Param{Type: ParamNumber}},
+		"choices without one": {param: Param{Choices: []string{"a"}}},
+		"choices with one":    {param: Param{Choices: []string{"a/b"}}, warns: true},
 	} {
-		j := Job{Params: Params{"v": c.param}, Rules: c.rules, Executor: option.ExecutorHTTP, ExecutorConfig: config}
+		j := Job{Params: Params{"v": c.param}, Executor: option.ExecutorHTTP, ExecutorConfig: config}
 		fill := func(value string) error {
 			_, err := option.FillAllowing(j.Executor, config, nil, map[string]string{"v": value}, SlashParams(j))
 			return err

@@ -100,7 +100,6 @@ func (ps Params) Resolve(given, root Given, parents []Parent) (Values, error) {
 		return nil, check.Invalidf("%s", text)
 	}
 	var all Values
-	var tails []int // indices of the values from a parent's output that may be cut to fit the size limit
 	size := 0
 	for _, name := range ps.Names() {
 		p, field := ps[name], "parameter "+name
@@ -132,12 +131,7 @@ func (ps Params) Resolve(given, root Given, parents []Parent) (Values, error) {
 				return nil, err
 			}
 		}
-		size += len(name)
-		if p.Type == ParamText && p.Choices == nil && isTailOfOutput(v, p.path(name), parents) {
-			tails = append(tails, len(all))
-		} else {
-			size += len(v.Text) + max(len(v.Sealed)-sealOverhead, 0)
-		}
+		size += len(name) + len(v.Text) + max(len(v.Sealed)-sealOverhead, 0)
 		if size > MaxValueBytes {
 			return nil, check.Invalidf("parameter %s: too long: the values of a run may total at most %d bytes; pass a reference to the data instead", name, MaxValueBytes)
 		}
@@ -145,7 +139,6 @@ func (ps Params) Resolve(given, root Given, parents []Parent) (Values, error) {
 		v.Secret = p.Secret || v.Sealed != nil
 		all = append(all, v)
 	}
-	shortenTails(all, tails, MaxValueBytes-size)
 	return all, nil
 }
 

@@ -39,13 +39,6 @@ type Parent struct {
 	Exact   bool
 	Several bool     // Stdout is a JSON object by item or member
 	Partial []string // the results that may lack an item or a member; see UnknownResults
-
-	// MayShorten allows cutting off the beginning of Output if the child job's parameter values would otherwise be too
-	// long. It applies only to children with rules before 8, and is false if the parent's run ended under release 1.2.0
-	// or earlier.
-	MayShorten bool
-
-	mixesOutput bool // for a job with earlier rules; see [ParentsFor]
 }
 
 // The results that every parent has, whether or not it writes any.
@@ -136,7 +129,7 @@ func (p Parent) result(path string) (v Value, found bool, err error) {
 	if sealed := p.Sealed[path]; sealed != nil {
 		return Value{Sealed: sealed}, true, nil
 	}
-	output, exact := p.Output, p.Exact && !p.mixesOutput
+	output, exact := p.Output, p.Exact
 	if (exact && p.NoStdout) || (len(p.Stdout) > 0 && (exact || path != outputResult)) {
 		output = p.Stdout
 	}

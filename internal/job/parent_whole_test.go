@@ -41,25 +41,6 @@ func TestADefaultAppliesOnlyIfNobodyWroteTheValue(t *testing.T) {
 	}
 }
 
-func TestEarlierRulesKeepWhatAPathIntoOutputMeant(t *testing.T) {
-	none := "none"
-	j := Job{Needs: []Need{{Job: "p"}}, Params: Params{"v": {From: "p.output.id", Default: &none}}, Rules: 7}
-	if changes := RuleChanges(j, j.Rules); len(changes) != 1 || changes[0].Key != "params.v" {
-		t.Errorf("the current rules would change %v", changes)
-	}
-	for want, parent := range map[string]Parent{
-		"v=8 from":   {Output: []byte(`{"id":8}`), NoStdout: true},
-		"v=7 from":   {Output: []byte(`noise{"id":7}`), Stdout: []byte(`{"id":7}`)},
-		"by default": {Output: []byte("the end of a long error"), Cut: true},
-	} {
-		parent.Job = "p"
-		parent.Exact = true
-		if got := fmt.Sprint(j.Params.Resolve(Given{}, Given{}, ParentsFor(&j, []Parent{parent}))); !strings.Contains(got, want) {
-			t.Errorf("got %s, want %s", got, want)
-		}
-	}
-}
-
 func TestAParameterThatHidesAListIsWarnedOf(t *testing.T) {
 	j := Job{Needs: []Need{{Job: "a"}}, Params: Params{"a": {}}, Each: Each{Name: "id", From: "a.ids"}}
 	if got := fmt.Sprint(j.warnEach()); !strings.Contains(got, "reads the parameter a") {

@@ -5,28 +5,10 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/option"
-	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
-// ExecutorUnder returns the name by which package option knows an executor under some rules; 0 is the current ones.
-// Before rules 8, kubernetes could only be a plugin, with any options.
-func ExecutorUnder(executor string, rules schedule.Rules) string {
-	if executor == option.ExecutorKubernetes && schedule.OrCurrent(rules) < schedule.Rules8 {
-		return option.PluginKubernetes
-	}
-	return executor
-}
-
-// meantExecutor is [ExecutorUnder] the job's own rules.
-func (j Job) meantExecutor() string { return ExecutorUnder(j.Executor, j.Rules) }
-
-// RunsPods reports whether a job has the built-in executor kubernetes, and not a plugin of that name.
-func RunsPods(j *Job) bool { return ExecutorUnder(j.Executor, j.Rules) == option.ExecutorKubernetes }
-
-// HasKubernetesPlugin reports whether a member of this release with these executors has a plugin as kubernetes.
-func HasKubernetesPlugin(executors []string) bool {
-	return slices.Contains(executors, option.PluginKubernetes)
-}
+// RunsPods reports whether a job has the built-in executor kubernetes.
+func RunsPods(j *Job) bool { return j.Executor == option.ExecutorKubernetes }
 
 // DefaultOnLost returns the policy of a definition that names none. A Job always has its policy spelled out.
 //
@@ -51,10 +33,6 @@ func (j Job) checkParamsInPod() error {
 }
 
 func (j Job) warnPods() (all []string) {
-	if j.meantExecutor() == option.PluginKubernetes {
-		return []string{"executor: kubernetes is taken to be your plugin, so its options are not checked; " +
-			"for the built-in executor, write rules: 8"}
-	}
 	if !RunsPods(&j) {
 		return nil
 	}

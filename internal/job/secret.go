@@ -16,7 +16,7 @@ func (j Job) SecretNames() []string {
 		return nil
 	}
 	names := slices.Concat(
-		option.SecretNames(j.meantExecutor(), j.ExecutorConfig),
+		option.SecretNames(j.Executor, j.ExecutorConfig),
 		j.Notify.Before.SecretNames(), j.Notify.After.SecretNames(),
 	)
 	for _, t := range j.Triggers {

@@ -92,8 +92,6 @@ var jobChecks = []func(Job, ClusterConfig) error{
 	Job.checkBefore,
 	Job.checkAfter,
 	Job.checkCompat,
-	Job.checkRules,
-	Job.checkLegacy,
 }
 
 // Warnings lists, one per line, valid settings that are probably mistakes. It does not check
@@ -173,6 +171,9 @@ func CheckSchedule(j Job, cfg ClusterConfig) error {
 		return check.Valuef("dst.repeat", "%d: expected first, last or both", uint8(j.DST.Repeat))
 	}
 	if err := cmp.Or(schedule.CheckDays(j.Days), schedule.ForDateNames.Check(j.ForDate)); err != nil {
+		return err
+	}
+	if err := schedule.WorkingDaysNames.Check(j.WorkingDays); err != nil {
 		return err
 	}
 	if j.Schedule == "" && !j.Days.IsZero() {

@@ -16,7 +16,7 @@ const Hold = 30 * time.Second
 // lateBy is how long after a machine's end a server may still hear it, through queues on the way.
 const lateBy = 10 * time.Second
 
-// Origin is what a worker says about its data directory. Release 1.1.0 says nothing.
+// Origin is what a worker says about its data directory.
 type Origin struct {
 	Home    string        `json:"home,omitzero"`    // random; replaced whenever the directory is found in another place
 	Earlier []uint64      `json:"earlier,omitzero"` // the latest incarnations before this one, in any home, ascending

@@ -174,11 +174,6 @@ func (v *Values) Words(name string) (words []string, script string) {
 	return words, script
 }
 
-// HasArguments reports whether the options of an executor include those that earlier releases ignore.
-func HasArguments(executor string, config map[string]string) bool {
-	return executor == ExecutorDocker && FillsArguments(executor, config)
-}
-
 // IsContainer reports whether an executor runs an image.
 func IsContainer(executor string) bool {
 	return executor == ExecutorDocker || executor == ExecutorKubernetes
@@ -190,14 +185,5 @@ func FillsArguments(executor string, config map[string]string) bool {
 		slices.ContainsFunc(argumentOptions, func(name string) bool { return config[name] != "" })
 }
 
-// tooOld precedes the value of pull in an attempt that [HasArguments]. A supervisor that would ignore
-// them refuses that value, and quotes it.
-const tooOld = "upgrade this member for args; "
-
-// Guard returns the options of a container that [HasArguments], changed so that an earlier release fails to start
-// instead of running something else. [Fill] undoes it.
-func Guard(config map[string]string) map[string]string {
-	config = maps.Clone(config)
-	config["pull"] = tooOld + config["pull"]
-	return config
-}
+// formerGuard precedes the value of pull in the attempts of release 1.3.0, which a supervisor's journal may hold.
+const formerGuard = "upgrade this member for args; "

@@ -1,7 +1,6 @@
 package option
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery/internal/check"
@@ -11,12 +10,12 @@ import (
 // keeps their quotes. differs is false if the text means the same here, or is in a form that
 // Dkron does not have.
 func DkronVariables(text string) (object string, differs bool) {
-	_, isJSON, _ := parseJSONPairs(text, shellVariables.cutEntry)
+	_, isJSON, _ := parseJSONPairs(text, cutEntry)
 	if isJSON || !strings.ContainsAny(text, `"'`) || strings.Contains(text, "\n") {
 		return "", false
 	}
 	values := map[string]string{}
-	for _, p := range shellVariables.commas(text) {
+	for _, p := range variablesByCommas(text) {
 		for _, quote := range []string{`"`, "'"} {
 			if inQuotes := quote + p.Value + quote; strings.Contains(text, p.Name+"="+inQuotes) {
 				p.Value = inQuotes
@@ -88,22 +87,4 @@ func DkronSplit(command string) (words []string, ok bool) {
 	}
 	end()
 	return words, quote == 0 && !escaped
-}
-
-// LegacyVariables returns the option env with the meaning that it had before release 1.0.0, as a JSON list of
-// objects: their names and values are taken literally, in order. differs is false if the meaning has not changed.
-func LegacyVariables(text string) (env string, differs bool) {
-	if !strings.ContainsAny(text, `"'`) && !strings.Contains(text, "export") {
-		return "", false
-	}
-	before, err := literalVariables.parse(text)
-	if now, _ := parseVariables(text); err != nil || slices.Equal(before, now) {
-		return "", false
-	}
-	var list []map[string]string
-	for _, p := range before {
-		list = append(list, map[string]string{p.Name: p.Value})
-	}
-	env, _ = CompactJSON(list) // cannot fail for strings
-	return env, true
 }

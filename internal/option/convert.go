@@ -79,7 +79,7 @@ func headersText(value any) (string, error) {
 
 // variablesText returns K=V,K=V if that can be parsed back, or else an object.
 func variablesText(value any) (string, error) {
-	all, err := pairsOf(value, shellVariables.cutEntry)
+	all, err := pairsOf(value, cutEntry)
 	if err != nil {
 		return "", err
 	}

@@ -11,8 +11,7 @@ import (
 // ExecutorKubernetes runs each attempt as a pod.
 const ExecutorKubernetes = "kubernetes"
 
-// PluginKubernetes stands for a plugin named kubernetes, which users could have before that executor was built in. No
-// set has this name. A member that runs such a plugin lists it among its executors, beside kubernetes.
+// PluginKubernetes is the executor of the jobs for a plugin named kubernetes, as Dkron has one. No set has this name.
 const PluginKubernetes = "kubernetes-plugin"
 
 // EndsWithAll is the value of ends_with for a pod that ends when all its containers have ended.
@@ -20,12 +19,6 @@ const EndsWithAll = "all"
 
 // pullPolicies has the values of pull by Kubernetes' words for them.
 var pullPolicies = map[string]string{"IfNotPresent": "missing", "Always": "always", "Never": "never"}
-
-// UsesKubernetesForms reports whether the options of a container or a pod have a value that release 1.2.0 does not know.
-func UsesKubernetesForms(config map[string]string) bool {
-	value := func(name string) string { return strings.TrimSpace(config[name]) }
-	return value("ends_with") != "" || pullPolicies[value("pull")] != "" || strings.HasSuffix(value("cpus"), "m")
-}
 
 var kubernetesSet = &Set{
 	Name:     ExecutorKubernetes,

@@ -39,40 +39,26 @@ func parseHeaders(text string) ([]Pair, error) {
 	return all, nil
 }
 
-// variableSyntax is a way to read variables from text.
-type variableSyntax struct {
-	next      *regexp.Regexp // a comma that ends a value: one that precedes a name and an equals sign
-	line      *regexp.Regexp // the start of a line with a variable
-	likeShell bool           // export and quotes around a whole value are dropped
-}
-
 var (
-	shellVariables = variableSyntax{
-		next:      regexp.MustCompile(`,[\s,]*(?:export\s+)?[A-Za-z_][\w.-]*\s*=`),
-		line:      regexp.MustCompile(`^\s*(?:export\s+)?[A-Za-z_][\w.-]*\s*=`),
-		likeShell: true,
-	}
+	// nextVariable matches a comma that ends a value: one that precedes a name and an equals sign.
+	nextVariable = regexp.MustCompile(`,[\s,]*(?:export\s+)?[A-Za-z_][\w.-]*\s*=`)
 
-	// literalVariables is the syntax of jobs with Legacy.
-	literalVariables = variableSyntax{
-		next: regexp.MustCompile(`,[\s,]*[A-Za-z_][\w.-]*\s*=`), line: regexp.MustCompile(`^\s*[A-Za-z_][\w.-]*\s*=`),
-	}
+	// variableLine matches the start of a line with a variable.
+	variableLine = regexp.MustCompile(`^\s*(?:export\s+)?[A-Za-z_][\w.-]*\s*=`)
 )
 
-func parseVariables(text string) ([]Pair, error) { return shellVariables.parse(text) }
-
-// parse parses K=V,K=V, as Dkron does, lines of K=V, {"K": "V"} or ["K=V"]. Only the
+// parseVariables parses K=V,K=V, as Dkron does, lines of K=V, {"K": "V"} or ["K=V"]. Only the
 // first form splits at commas, and only before another variable.
-func (s variableSyntax) parse(text string) ([]Pair, error) {
-	all, isJSON, err := parseJSONPairs(text, s.cutEntry)
-	switch lines := s.lines(text); {
+func parseVariables(text string) ([]Pair, error) {
+	all, isJSON, err := parseJSONPairs(text, cutEntry)
+	switch lines := variablesByLines(text); {
 	case err != nil:
 		return nil, check.Invalidf(`expected K=V,K=V, lines of K=V, or a JSON object such as {"K": "V"}: %v`, err)
 	case isJSON:
 	case lines != nil:
 		all = lines
 	default:
-		all = s.commas(text)
+		all = variablesByCommas(text)
 	}
 	for i, p := range all {
 		switch {
@@ -85,18 +71,18 @@ func (s variableSyntax) parse(text string) ([]Pair, error) {
 	return all, nil
 }
 
-func (s variableSyntax) commas(text string) (all []Pair) {
+func variablesByCommas(text string) (all []Pair) {
 	text = strings.Trim(text, ", ")
 	for text != "" {
 		rest := ""
 		skip := 0
-		if inQuotes := quotedVariable.FindStringSubmatch(text); inQuotes != nil && s.likeShell {
+		if inQuotes := quotedVariable.FindStringSubmatch(text); inQuotes != nil {
 			skip = len(inQuotes[1])
 		}
-		if at := s.next.FindStringIndex(text[skip:]); at != nil {
+		if at := nextVariable.FindStringIndex(text[skip:]); at != nil {
 			text, rest = text[:skip+at[0]], strings.TrimLeft(text[skip+at[0]:], ", \t\r\n")
 		}
-		all, text = append(all, s.cut(text)), rest
+		all, text = append(all, cutVariable(text)), rest
 	}
 	return all
 }
@@ -104,10 +90,10 @@ func (s variableSyntax) commas(text string) (all []Pair) {
 // quotedVariable matches a first variable whose whole value is quoted, so its commas do not split.
 var quotedVariable = regexp.MustCompile(`^([^=,]+=\s*(?:"[^"\\]*"|'[^']*'))\s*(?:,|$)`)
 
-// lines parses one variable per line, or returns nil if the text has another form. If
+// variablesByLines parses one variable per line, or returns nil if the text has another form. If
 // all lines end in a comma, the commas are dropped. Empty lines and lines that begin with # are
 // ignored.
-func (s variableSyntax) lines(text string) (all []Pair) {
+func variablesByLines(text string) (all []Pair) {
 	lines := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool {
 		line = strings.TrimSpace(line)
 		return line == "" || line[0] == '#'
@@ -117,7 +103,7 @@ func (s variableSyntax) lines(text string) (all []Pair) {
 	}
 	commas := true
 	for i, line := range lines {
-		if !s.line.MatchString(line) {
+		if !variableLine.MatchString(line) {
 			return nil
 		}
 		lines[i] = strings.TrimSuffix(strings.TrimLeft(line, " \t"), "\r")
@@ -127,24 +113,23 @@ func (s variableSyntax) lines(text string) (all []Pair) {
 		if commas {
 			line = strings.TrimSuffix(strings.TrimSpace(line), ",")
 		}
-		all = append(all, s.cut(line))
+		all = append(all, cutVariable(line))
 	}
 	return all
 }
 
-// cutEntry is cut for an entry of a list, which may be blank.
-func (s variableSyntax) cutEntry(text string) Pair {
+// cutEntry is cutVariable for an entry of a list, which may be blank.
+func cutEntry(text string) Pair {
 	if strings.TrimSpace(text) == "" {
 		return Pair{}
 	}
-	return s.cut(text)
+	return cutVariable(text)
 }
 
-// cut splits K=V exactly, and K = V without the spaces.
-func (s variableSyntax) cut(text string) Pair {
-	if s.likeShell {
-		text = exported.ReplaceAllString(text, "")
-	}
+// cutVariable splits K=V exactly, and K = V without the spaces. As a shell does, it drops export, and quotes around a
+// whole value.
+func cutVariable(text string) Pair {
+	text = exported.ReplaceAllString(text, "")
 	name, value, ok := strings.Cut(text, "=")
 	if !ok {
 		return Pair{Value: text} // rejected later, as it has no name
@@ -152,7 +137,7 @@ func (s variableSyntax) cut(text string) Pair {
 	if plain := strings.TrimSpace(name); plain != name {
 		name, value = plain, strings.TrimSpace(value)
 	}
-	if inner := quotedWhole.FindStringSubmatch(value); inner != nil && s.likeShell {
+	if inner := quotedWhole.FindStringSubmatch(value); inner != nil {
 		value = inner[1] + inner[2]
 	}
 	return Pair{name, value}

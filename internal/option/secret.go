@@ -59,13 +59,6 @@ func MentionsParam(text string) bool {
 	return strings.Contains(text, "{{") && paramMisspelt.MatchString(text)
 }
 
-// WithoutParams changes what MentionsParam finds into plain text, for the checks of a job in which it is that.
-func WithoutParams(text string) string {
-	return paramMisspelt.ReplaceAllStringFunc(text, func(near string) string {
-		return strings.Replace(near, "param", "text", 1)
-	})
-}
-
 // Lookup looks up a secret by name, or a parameter by its SealedName. Its errors are returned
 // to the caller.
 type Lookup func(name string) (string, error)
@@ -190,9 +183,6 @@ func SecretNames(executor string, config map[string]string) (names []string) {
 		}
 		return "", nil
 	})
-	if executor == ExecutorKubernetes { // a member may run the plugin instead
-		names = append(names, SecretNames(PluginKubernetes, config)...)
-	}
 	return names
 }
 
@@ -301,7 +291,7 @@ func parentSegments(address string) int {
 
 func fillOptions(executor string, config map[string]string, values Lookup) (map[string]string, error) {
 	set, _ := OfExecutor(executor)
-	if pull, guarded := strings.CutPrefix(config["pull"], tooOld); guarded {
+	if pull, guarded := strings.CutPrefix(config["pull"], formerGuard); guarded {
 		config = maps.Clone(config)
 		config["pull"] = pull
 	}

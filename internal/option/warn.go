@@ -47,10 +47,10 @@ var otherVariable = regexp.MustCompile(`[;\s]\s*([A-Z][A-Z0-9_]*)=`)
 // warnVariables warns of a comma that may belong to a value, as in LABELS=team=a,stage=b, and
 // of a space or semicolon that was meant as a separator, as in A=1 B=2.
 func warnVariables(text string) string {
-	if _, isJSON, _ := parseJSONPairs(text, shellVariables.cutEntry); isJSON || shellVariables.lines(text) != nil {
+	if _, isJSON, _ := parseJSONPairs(text, cutEntry); isJSON || variablesByLines(text) != nil {
 		return ""
 	}
-	all := shellVariables.commas(text)
+	all := variablesByCommas(text)
 	for i, p := range all {
 		if i+1 < len(all) && strings.Contains(p.Value, "=") && !inQuotes(text, p) {
 			return "env: the value of " + check.Quote(p.Name) + " ends at the comma before " +

@@ -68,7 +68,7 @@ type Holds uint8
 const (
 	HoldsDefault Holds = iota // HoldsAll
 	HoldsAll                  // due times, bookings, and runs that have not started, chained ones included
-	HoldsDue                  // only due times and bookings, as in release 1.0.0
+	HoldsDue                  // only due times and bookings
 )
 
 // CoversJob reports whether the pause applies to a job.

@@ -28,7 +28,7 @@ func (c *Confinement) Admits(m Candidate) bool {
 		user, owner := c.Avoids.choose(c.User, m)
 		return user != "" || owner == nil
 	}
-	return m.missing()&Scopes == 0 && c.hasTags(m.Tags) && c.hasUser(m)
+	return c.hasTags(m.Tags) && c.hasUser(m)
 }
 
 // On returns the confinement that a member must enforce, or nil if there is none. If the member is not admitted, it
@@ -77,8 +77,6 @@ func (c *Confinement) Against(m Candidate) string {
 		return "would run it as " + check.Shorten(owner.User) + ", which is only for the jobs of scope " + owner.Scope
 	case !c.hasTags(m.Tags):
 		return "is not a member of scope " + c.Scope + ": it " + Placement{Tags: c.Members}.Against(m)
-	case m.missing()&Scopes != 0:
-		return "must be upgraded to run jobs of scope " + c.Scope
 	}
 	return "lacks the user " + check.Shorten(c.User) + " of scope " + c.Scope + " in its run-as"
 }

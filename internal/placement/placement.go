@@ -16,10 +16,7 @@ type Placement struct {
 	Targets  Targets
 	Executor string // a member must offer it; "": any member
 
-	Uses   map[string]int64 // what it needs of each member; the caller removes the cluster's resources
-	Needs  Features         // of a member's release, besides the following two
-	Params bool             // a member must know parameters
-	Items  bool             // a member must know items
+	Uses map[string]int64 // what it needs of each member; the caller removes the cluster's resources
 
 	Job         string       // its name; see [Shares]
 	Host        string       // that the job calls, or ""; see [Shares]
@@ -51,15 +48,13 @@ type Candidate struct {
 	Slots     int      // its capacity, one slot per process; 0: no limit
 	Executors []string // that it offers; nil: all
 	Drains    bool     // it is draining and gets no new work
+	Outdated  bool     // it drains because its release is older than the state
 	Lags      bool     // it is overloaded, and is chosen after all others with a free slot
 	Sick      bool     // its writes or starts hang or fail, so it is chosen only if too few healthy members match
 	NoEngine  bool     // it has recently refused to start a container, so it counts as sick for the executor docker
 	NoPods    bool     // it has no access to Kubernetes, so it counts as sick for the executor kubernetes
 
 	Has, Used map[string]int64 // its resources other than slots
-	Missing   Features         // what its release cannot run, besides the following two
-	NoParams  bool             // it is of a release that knows no parameters, and no scopes
-	NoItems   bool             // it is of a release that knows no items
 
 	RunAs        string // as configured: the users that it runs jobs as, comma-separated
 	OnlySu       string // the only user that it can run jobs as, or [NoSu]; "": it can switch users, or that is unknown
@@ -187,7 +182,7 @@ func (p Placement) chooseOne(candidates []Candidate, key uint64) (chosen []strin
 		case p.full(c) || (chosen != nil && c.Running > best.running && !best.lags):
 			continue
 		}
-		r := ranked{member: c.Member, lags: p.comesLast(c), running: c.Running, draw: execution.MixText(key, c.Member)}
+		r := ranked{member: c.Member, lags: c.comesLast(), running: c.Running, draw: execution.MixText(key, c.Member)}
 		if chosen == nil {
 			chosen = make([]string, 1)
 		} else if best.compare(r) < 0 {
@@ -221,7 +216,7 @@ func (p Placement) rank(candidates []Candidate, key uint64, avoid []string) []ra
 		}
 		matching = append(matching, ranked{
 			member:  c.Member,
-			lags:    p.comesLast(&c),
+			lags:    c.comesLast(),
 			sick:    IsSickFor(&p, &c),
 			running: c.Running,
 			draw:    execution.MixText(key, c.Member),
@@ -235,9 +230,12 @@ func (p Placement) rank(candidates []Candidate, key uint64, avoid []string) []ra
 
 // able reports whether a member could do the work if it were idle.
 func (p Placement) able(c *Candidate) bool {
-	return c.Remote.Takes(p) && c.offers(p.Executor) && p.unmet(c) == 0 &&
+	return c.Remote.Takes(p) && c.offers(p.Executor) &&
 		(len(p.Uses) == 0 || p.exceeds(c) == "") && (p.Confinement == nil || p.Confinement.Admits(*c))
 }
+
+// comesLast reports whether a member is chosen only after all others with a free slot.
+func (c *Candidate) comesLast() bool { return c.Lags || c.regularSlotsFull() }
 
 // IsSickFor reports whether a member would probably fail to start the work.
 func IsSickFor(p *Placement, c *Candidate) bool {

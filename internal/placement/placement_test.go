@@ -335,7 +335,7 @@ func TestObstaclesHaveTheirKind(t *testing.T) {
 		},
 		"the scope's user":  {Placement{Confinement: &Confinement{User: "ann"}}, busy, OutOfScope},
 		"an executor":       {Placement{Executor: "docker"}, Candidate{Executors: []string{"shell"}}, MissingExecutor},
-		"parameters":        {Placement{Params: true}, Candidate{NoParams: true}, TooOld},
+		"an older release":  {Placement{}, Candidate{Drains: true, Outdated: true}, TooOld},
 		"more than it has":  {Placement{Uses: map[string]int64{"slots": 2}}, busy, TooSmall},
 		"draining and full": {Placement{}, Candidate{Drains: true, Slots: 1, Running: 1}, Draining},
 		"no slot":           {Placement{}, busy, Full},

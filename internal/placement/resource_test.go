@@ -22,14 +22,13 @@ func TestAMemberNeedsEveryResourceFree(t *testing.T) {
 	members := []Candidate{
 		{Member: "a", Slots: 8, Running: 5, Has: amounts{"gpu": 2, "memory": 8 << 30}},
 		{Member: "b", Slots: 8, Running: 1, Has: amounts{"gpu": 2, "memory": 4 << 30}, Used: amounts{"gpu": 2}},
-		{Member: "c", Slots: 2, NoParams: true},
+		{Member: "c", Slots: 2},
 	}
 	for _, c := range []struct {
 		p    Placement
 		want string // the member, or the shortfall
 	}{
 		{Placement{}, "c"},
-		{Placement{Params: true}, "b"},
 		{Placement{Uses: amounts{"slots": 7}}, "b"},
 		{Placement{Uses: amounts{"gpu": 2, "slots": 3}}, "a"},
 		{Placement{Uses: amounts{"gpu": 1, "slots": 4}}, "not enough free gpu or slots on a and b"},

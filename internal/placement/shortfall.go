@@ -26,7 +26,7 @@ const (
 	MissingTag                   // it lacks a tag of the job
 	OutOfScope                   // the job's Confinement does not admit it
 	MissingExecutor              // it does not offer the executor
-	TooOld                       // its release lacks a feature that the work needs
+	TooOld                       // its release is older than the state
 	TooSmall                     // it has less of a resource than the job uses, even when idle
 	Draining                     // it gets no new work
 	Full                         // it has too little of a resource free, slots included
@@ -117,13 +117,13 @@ func ShortfallOf(p Placement, candidates []Candidate) Shortfall {
 	}
 	first := slices.MinFunc(offer, func(a, b Candidate) int { return strings.Compare(a.Member, b.Member) })
 	if offer = slices.DeleteFunc(offer, func(c Candidate) bool { return !p.able(&c) }); len(offer) == 0 {
-		if upgrades := Upgrades(p, match); upgrades != "" {
-			return Shortfall{Kind: TooOld, Summary: "no matching member can run it: " + upgrades}
-		}
 		o := ObstacleOf(p, first)
 		return Shortfall{Kind: o.Kind, Summary: "no matching member can run it: " + first.Member + " " + o.Phrase}
 	}
 	if !slices.ContainsFunc(offer, func(c Candidate) bool { return !c.Drains }) {
+		if outdated := slices.DeleteFunc(slices.Clone(offer), func(c Candidate) bool { return !c.Outdated }); len(outdated) > 0 {
+			return on(TooOld, "no matching member can run it until these are upgraded: ", outdated)
+		}
 		return on(Draining, "every matching member is draining: ", offer)
 	}
 	if p.Choose(candidates, 0) != nil {
@@ -161,8 +161,8 @@ func ObstacleOf(p Placement, c Candidate) Obstacle {
 		return Obstacle{NotNamed, c.Remote.against(p)}
 	case !c.offers(p.Executor):
 		return Obstacle{MissingExecutor, "lacks the executor " + check.Shorten(p.Executor)}
-	case p.unmet(&c) != 0:
-		return Obstacle{TooOld, upgradePhrase(p.unmet(&c))}
+	case c.Outdated:
+		return Obstacle{TooOld, "gets no work until it is upgraded"}
 	case short != "":
 		has, _ := c.amounts(short)
 		return Obstacle{

@@ -46,7 +46,7 @@ type List uint8
 
 const (
 	NoList    List = iota
-	Bounded        // the job's "parallel" key limits the items; under earlier releases' rules, it defaults to 100%
+	Bounded        // the job's "parallel" key limits the items
 	Unbounded      // only the [Headroom] limits the items
 )
 

@@ -24,13 +24,6 @@ const Webhook = "webhook"
 // IncidentsSuffix follows the name of a chat or of [Webhook] if the receiver gets incidents instead of events.
 const IncidentsSuffix = "-incidents"
 
-// IsNew reports whether releases up to 1.2.0 would ignore a service, such as slack-incidents, or a line that begins
-// with one.
-func IsNew(line string) bool {
-	service, _, _ := strings.Cut(strings.ToLower(strings.Join(strings.Fields(line), " ")), " ")
-	return strings.HasSuffix(service, IncidentsSuffix) || service == "mail" || service == "heartbeat"
-}
-
 // ID identifies a stored receiver.
 type ID struct {
 	Service string // such as slack, or slack-incidents
@@ -65,10 +58,4 @@ func CheckName(name string) error {
 		return check.Invalidf("name: expected 1 to 64 ASCII letters, digits, '_' and '-'")
 	}
 	return nil
-}
-
-// IsWebhook reports whether a line of a scope's notify has the service [Webhook].
-func IsWebhook(line string) bool {
-	words := strings.Fields(line)
-	return len(words) > 0 && strings.EqualFold(words[0], Webhook)
 }

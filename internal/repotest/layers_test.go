@@ -28,7 +28,7 @@ var layers = map[string][]string{
 	},
 
 	"cmd/internal/": {
-		"machine", "api", "archive", "cluster", "executor", "recording", "watch", "service",
+		"machine", "api", "archive", "convert", "cluster", "executor", "recording", "watch", "service",
 		"notify", "web", "httpapi", "cli", "agent", "demo", "lab",
 	},
 }

@@ -47,14 +47,15 @@ func TestAnEditEndsTheCachedPass(t *testing.T) {
 	}
 }
 
-// files returns the paths of the repository's files that end in a suffix, except those in testdata.
+// files returns the paths of the repository's files that end in a suffix, except those in testdata and the converter's
+// _source, which is part of another tree.
 func files(t *testing.T, suffix string) (found []string) {
 	t.Helper()
 	err := fs.WalkDir(os.DirFS("."), ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
-		case entry.IsDir() && (name == ".git" || name == "out" || entry.Name() == "testdata"):
+		case entry.IsDir() && (name == ".git" || name == "out" || entry.Name() == "testdata" || entry.Name() == "_source"):
 			return fs.SkipDir
 		case strings.HasSuffix(name, suffix):
 			found = append(found, name)

@@ -15,10 +15,6 @@ const (
 	AccessByID       Access = ""
 	AccessOfCluster  Access = "cluster"
 	AccessOfSnapshot Access = "snapshot"
-
-	// AccessByUse gives clients of release 1.1.0 or earlier the behavior of their release. A cluster that has a scope,
-	// or ever had a job or a token, keeps its roles, tokens and remote workers. The secrets come from the snapshot.
-	AccessByUse Access = "by use"
 )
 
 // ParseAccess parses "cluster", "snapshot", or "" for the default. Any other text is an error with the code Invalid.

@@ -104,8 +104,7 @@ type dayRule struct {
 	move         int   // 1 to the next open day, -1 to the previous one, or 0
 	first, last  int64 // no day outside these is open; counted from 1970-01-01
 
-	rules  Rules // never 0
-	former FormerRules
+	counts WorkingDays
 }
 
 // parseDays returns nil if the spec allows every date.
@@ -132,8 +131,7 @@ func parseDays(spec Spec) (*dayRule, error) {
 	r := &dayRule{only: sets[:len(days.Only)], except: sets[len(days.Only):], shift: int(spec.ForDate.Shift())}
 	r.move = [...]int{InsteadNext: 1, InsteadPrevious: -1}[spec.Instead]
 	r.first, r.last = r.bounds()
-	r.rules = OrCurrent(spec.Rules)
-	r.former = spec.Former
+	r.counts = spec.WorkingDays
 	return r, nil
 }
 

@@ -192,7 +192,7 @@ func (s *Schedule) Excluded(day Date) (e Exclusion, excluded bool) {
 			}
 			return e, true
 		}
-		anyDate := dayRule{shift: r.shift, rules: r.rules, former: r.former}
+		anyDate := dayRule{shift: r.shift, counts: r.counts}
 		if has(anyDate.named(&c.dates, m, m.all()), date) { // W would have chosen it
 			e, excluded = r.exclusion(day), true
 		}

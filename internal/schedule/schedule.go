@@ -108,8 +108,7 @@ type Spec struct {
 	ForDate      ForDate
 	Calendars    *Calendars // must hold those that Only and Except name
 
-	Rules  Rules // by which W counts, if ForDate and Days are set
-	Former FormerRules
+	WorkingDays WorkingDays // what W counts, if ForDate and Days are set
 
 	reach int64 // see Schedule.Reaching; 0: none
 }

@@ -13,8 +13,8 @@ func ClusterOf(from io.Reader) string {
 	return h.Cluster
 }
 
-// NameCluster copies a snapshot, and writes the id of its cluster into the header. Releases up to 1.1.0 ignore that.
-// It checks nothing after the header. Errors are those of [Reader], or of w.
+// NameCluster copies a snapshot, and writes the id of its cluster into the header. It checks nothing after the header.
+// Errors are those of [Reader], or of w.
 func NameCluster(w io.Writer, from io.Reader, cluster string) error {
 	r, h := NewReader(from), new(orrerypb.SnapshotHeader)
 	if err := r.ReadHeader(h); err != nil {

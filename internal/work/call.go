@@ -8,8 +8,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// A member begins the output of an HTTP call that got no response with one of these phrases. Its server may be of
-// another release, so they must not change. Members up to release 1.2.0 write UnansweredPhrase in both cases.
+// A member begins the output of an HTTP call that got no response with one of these phrases. Stored results have them,
+// so they must not change. Releases up to 1.2.0 wrote UnansweredPhrase in both cases.
 const (
 	NotSentPhrase    = "call not sent: "
 	UnansweredPhrase = "call failed: "

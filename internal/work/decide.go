@@ -32,7 +32,7 @@ type Intent uint32
 
 // The intents.
 const (
-	// Unchecked is the intent of commands from releases up to 1.2.0. Nothing is refused.
+	// Unchecked is the intent of a request that names none. Nothing is refused.
 	Unchecked Intent = iota
 
 	// Again runs the work even if it is done or under way.

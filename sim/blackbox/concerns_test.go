@@ -14,7 +14,6 @@ job report after import params format=pdf
 at 20s run import with format=xml
 `
 	forgetsValues = "knob chain-forgets-params\n"
-	lateUpgrade   = "upgrade-from 1.1.0\nat 35s upgrade m1, m2, m3\n"
 	stepOfTime    = "at 1s jump all ahead 1m for 12s\n"
 )
 
@@ -27,11 +26,9 @@ func TestAPromiseReportsTheDifferencesThatConcernIt(t *testing.T) {
 	}{
 		"it counts executions": {promise: "parameters-passed", judged: 2},
 		"a wrong value":        {lines: forgetsValues, promise: "parameters-passed", broken: true},
-		"during an upgrade":    {lines: forgetsValues + lateUpgrade, promise: "parameters-passed", broken: true},
 		"after a step":         {lines: forgetsValues + stepOfTime, promise: "parameters-passed", broken: true},
 		"of another job":       {lines: forgetsValues, promise: "parameters-passed", jobs: []string{"import"}, judged: 1},
 		"another promise":      {lines: forgetsValues, promise: "waits", judged: 2},
-		"it fills a gap":       {lines: lateUpgrade, promise: "waits", judged: 2},
 		"timely is waived": {
 			lines: forgetsValues + `waive timely because "a test"`, promise: "parameters-passed", broken: true,
 		},

@@ -87,7 +87,7 @@ func (ns *numberedScheduler) jobOf(w *orrerypb.Job) scenario.Job {
 		LatestOnly:    w.GetLatestOnly(),
 		ReadsDate:     strings.Contains(fmt.Sprint(w.GetExecutorConfig()), "ORRERY_DATE"),
 		ResourceQueue: int(w.GetResourceQueue()),
-		Rules:         cmp.Or(int(w.GetRules()), min(ns.version, latestRules)),
+		WorkingDays:   word(w.GetWorkingDays(), "", scenario.WorkingStarts, scenario.WeekdayStarts),
 		RetryOn:       word(retry.GetNode(), "", scenario.RetryOnSame, scenario.RetryOnDifferent),
 		RetryAfter:    word(retry.GetOn(), "", scenario.RetryAfterFailure, scenario.RetryAfterLoss),
 		Backoff: scenario.Backoff{
@@ -204,9 +204,6 @@ func (ns *numberedScheduler) definitionOf(w *orrerypb.Named) scenario.Definition
 		Members:  placesOf(p.GetMembers()),
 		Missed:   word(p.GetMissed(), "", scenario.MisfireAll, scenario.MisfireOnce, scenario.MisfireSkip),
 		Holds:    word(p.GetHolds(), "", scenario.HoldsAll, scenario.HoldsDue),
-	}
-	if p != nil && ns.version < versionHolds {
-		d.Holds = scenario.HoldsDue
 	}
 	if scope := w.GetTeam(); scope != nil {
 		d.Members = placesOf(scope.GetMembers())

@@ -126,7 +126,7 @@ func phaseOf(s *scenario.Scenario, h *promise.History, p promise.Process) string
 		return !m.Server || !h.InCore(m.Name)
 	})
 	switch {
-	case !h.Upgrade && !slices.ContainsFunc(h.Faults, func(f promise.Fault) bool { return f.From <= p.Started+stall }):
+	case !slices.ContainsFunc(h.Faults, func(f promise.Fault) bool { return f.From <= p.Started+stall }):
 		return faultless
 	case p.Started > h.Healed+
 		promise.CalmBound(h.Config, script.JobsOf(s).Params(s, string(scenario.Calm)))+time.Second &&

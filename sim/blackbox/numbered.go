@@ -22,8 +22,6 @@ type numberedScheduler struct {
 	backfills map[uint64]*reference.Backfill
 	edited    map[*reference.Job]time.Duration // when each was last written, in real time
 	requests  map[string]bool                  // that were accepted
-	version   int                              // of the state, whose rules a definition gets
-	onePause  bool                             // the schedule and writes were paused as one
 
 	configured     time.Duration           // when the settings were last written, in real time
 	formerSettings scenario.Cluster        // until then
@@ -32,15 +30,6 @@ type numberedScheduler struct {
 
 // epoch is how much earlier the times of the reference begin than those of a history, so that no due time is 0.
 const epoch = time.Nanosecond
-
-// versionReservedUsers is the first version of the state whose new clusters reserve the users of scopes.
-const versionReservedUsers = 7
-
-// versionTwoPauses is the first version of the state that pauses the schedule and writes separately.
-const versionTwoPauses = 3
-
-// versionHolds is the first version of the state whose pauses hold runs.
-const versionHolds = 7
 
 func newNumberedScheduler(
 	s *scenario.Scenario, h *promise.History, zone func(string) *time.Location,
@@ -121,13 +110,6 @@ func (ns *numberedScheduler) define(entry *promise.Commit, c *orrerypb.Command, 
 		ns.writeToken(body.WriteToken, a)
 	case *orrerypb.Command_DeleteJob:
 		ns.ref.Delete(ns.jobs[a.GetUid()])
-	case *orrerypb.Command_RaiseVersion:
-		ns.ref.Upgraded = ns.ref.Upgraded || (a.GetChanged() && body.RaiseVersion.GetVersion() < versionReservedUsers)
-		ns.version = max(ns.version, int(body.RaiseVersion.GetVersion()))
-		ns.ref.Former = ns.version < version
-		ns.ref.RetriesAbandoned = ns.version < versionAbandoned
-		ns.ref.CoarseWork = ns.version < versionWork
-		ns.ref.IgnoresLateCancels = ns.version < versionLateCancel
 	case *orrerypb.Command_SetPaused:
 		ns.setPaused(body.SetPaused)
 	case *orrerypb.Command_WriteNamed:
@@ -145,26 +127,17 @@ func (ns *numberedScheduler) define(entry *promise.Commit, c *orrerypb.Command, 
 	return err
 }
 
-// setPaused pauses or resumes the schedule or writes. Early versions of the state have one pause for both, which stays
-// so after an upgrade.
+// setPaused pauses or resumes the schedule or writes.
 func (ns *numberedScheduler) setPaused(w *orrerypb.SetPaused) {
-	paused := w.GetPaused()
-	switch {
-	case ns.version < versionTwoPauses, ns.onePause && !paused:
-		ns.onePause = paused
-		ns.ref.WritesPaused = paused
-		ns.ref.Pause(paused)
-	case w.GetWrites(), w.GetForWrites():
-		ns.ref.WritesPaused = paused
-	default:
-		ns.onePause = false
-		ns.ref.Pause(paused)
+	if w.GetWrites() {
+		ns.ref.WritesPaused = w.GetPaused()
+	} else {
+		ns.ref.Pause(w.GetPaused())
 	}
 }
 
 func (ns *numberedScheduler) put(entry *promise.Commit, w *orrerypb.Job) (*reference.Job, error) {
-	former := reference.FormerRules{Rules: int(w.GetFormerRules()), Until: dateOf(w.GetFormerUntil())}
-	job, err := ns.ref.PutKeeping(ns.jobOf(w), former)
+	job, err := ns.ref.Put(ns.jobOf(w))
 	if err == nil {
 		ns.edited[job] = entry.At
 	}

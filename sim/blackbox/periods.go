@@ -132,7 +132,7 @@ func faultyAt(h *promise.History, faults []promise.Fault, at time.Duration) (fau
 		}
 	}
 	for _, m := range h.Members {
-		if h.Upgraded(m.Name) > at || (at >= h.Healed && !h.InCore(m.Name)) || clockIsWrong(h, m.Name, at) {
+		if (at >= h.Healed && !h.InCore(m.Name)) || clockIsWrong(h, m.Name, at) {
 			faulty = append(faulty, m.Name)
 		}
 		if m.Server {

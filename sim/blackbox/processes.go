@@ -131,7 +131,7 @@ func (j *judge) checkLaunch(part *reference.Part, p *promise.Process) {
 	switch {
 	case p.Member != part.Member:
 		j.breach("%s started on %s instead of %s", j.name(r), p.Member, part.Member)
-	case dateOf(int32(p.Date)) != r.Date && (p.Date != 0 || !j.history.Upgrade): // an earlier release passes none on
+	case dateOf(int32(p.Date)) != r.Date:
 		j.breach("%s got the date %s instead of %s", j.name(r).under(scenario.Waits), p.Date, r.Date)
 	case p.Cause.String() != string(r.Cause) && !r.Recalled && !j.history.RealTime:
 		j.breach("%s got the cause %s", j.name(r), p.Cause)

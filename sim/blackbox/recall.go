@@ -10,29 +10,10 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/promise"
 )
 
-const (
-	// version is the oldest version of the replicated state whose decisions the reference scheduler can check.
-	version = 8
-
-	// latestRules is the rules number of a job without a "rules" key, from version 8 of the state on.
-	latestRules = 8
-
-	// versionAbandoned is the first version of the state that does not retry an attempt with "on_lost: wait" when the
-	// attempt's member is gone.
-	versionAbandoned = 9
-
-	// versionLateCancel is the first version in which a cancel stops the chain even if the run succeeds.
-	versionLateCancel = 9
-
-	// versionWork is the first version that tells work apart by its due time and its chain.
-	versionWork = 9
-)
-
-// recall is the state of a judge that only tells the reference what happened: until the state has the latest version
-// and its settings, and from a step of the cluster's time until the cluster is steady.
+// recall is the state of a judge that only tells the reference what happened: until the state has its settings,
+// and from a step of the cluster's time until the cluster is steady.
 type recall struct {
 	on           bool
-	current      bool // the state has the latest version
 	unconfigured bool // the settings of the scenario are still to be written
 	stepped      bool
 	outbox       int // runs that are due after their parents
@@ -47,7 +28,7 @@ func (j *judge) tryTakeOver() {
 	if j.restores.isEmpty || len(j.restores.unknownOpen) > 0 {
 		return
 	}
-	if r := &j.recall; r.on && r.current && !r.unconfigured && r.outbox == 0 && (j.steady || !r.stepped) {
+	if r := &j.recall; r.on && !r.unconfigured && r.outbox == 0 && (j.steady || !r.stepped) {
 		r.on = false
 		r.stepped = false
 		j.ref.TakeOver()
@@ -93,9 +74,6 @@ func (j *judge) recallEvent(c *promise.Commit, e *orrerypb.Event) {
 	}
 	job := j.jobs[e.GetUid()]
 	switch e.GetKind() {
-	case "version_raised":
-		j.recall.current = e.GetVersion() >= version
-		j.ref.Former = !j.recall.current
 	case "config_set":
 		j.recall.unconfigured = false
 	case "clock_set":

@@ -20,7 +20,6 @@ type snapshot struct {
 	runs     map[uint64]*reference.Run
 	parts    map[uint64]*reference.Part
 	requests map[string]bool
-	version  int
 	cluster  int  // that took it; see restores
 	isEarly  bool // the state still lacked its settings, or the latest version
 }
@@ -61,9 +60,8 @@ func (j *judge) saveBefore(index uint64, breaks []promise.Break) {
 			runs:     maps.Clone(j.runs),
 			parts:    maps.Clone(j.attempts.parts),
 			requests: maps.Clone(j.requests),
-			version:  j.version,
 			cluster:  j.restores.cluster,
-			isEarly:  !j.recall.current || j.recall.unconfigured || j.version < versionWork,
+			isEarly:  j.recall.unconfigured,
 		}
 	}
 }
@@ -107,7 +105,6 @@ func (j *judge) loseCluster() {
 	j.restores.cluster++
 	j.restores.isEmpty = true
 	j.term = 0
-	j.version = 0
 	j.recall = recall{on: true}
 	clear(j.jobs)
 	clear(j.runs)
@@ -124,7 +121,7 @@ func (j *judge) restore(b promise.Break) error {
 	saved, opening := j.restores.saved[b.Restore.Saved], b.Opening()
 	switch {
 	case saved.isEarly:
-		return errors.New("a snapshot from before the settings or an upgrade")
+		return errors.New("a snapshot from before the settings")
 	case !j.clock.exact:
 		return errors.New("a state after a clock was wrong")
 	}
@@ -145,7 +142,6 @@ func (j *judge) restore(b promise.Break) error {
 	j.requests = maps.Clone(saved.requests)
 	j.restores.isEmpty = false
 	j.restores.lastID = opening.Meta.GetLastExecution()
-	j.version = saved.version
 	j.ref.Now = j.time(b.Restore.Time.UnixNano())
 	if err := j.ref.Restore(saved.state, how); err != nil {
 		return err
@@ -156,7 +152,7 @@ func (j *judge) restore(b promise.Break) error {
 		}
 	}
 	maps.DeleteFunc(j.attempts.parts, func(_ uint64, p *reference.Part) bool { return p.Run.Phase == reference.Closed })
-	j.recall = recall{on: true, current: true}
+	j.recall = recall{on: true}
 	j.restoreJobs(opening.Jobs, how)
 	return j.recallWork(b, func(job *reference.Job) bool { return !job.KeptBookings })
 }

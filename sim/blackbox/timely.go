@@ -134,7 +134,6 @@ func newJudge(s *scenario.Scenario, h *promise.History, limit time.Duration, zon
 		}
 	}
 	j.setSteady(false)
-	j.ref.Former = true
 	j.startRecall()
 	return j
 }

@@ -44,19 +44,18 @@ func TestWhenStartsAreDemanded(t *testing.T) {
 		lines    string
 		demanded bool
 	}{
-		"without faults":                      {"", true},
-		"the scenario allows more":            {"promise timely within 4s", false},
-		"long after a fault":                  {"at 20s crash leader for 5s", true},
-		"just after one":                      {"at 2m crash follower for 5s", false},
-		"just after one of a single worker":   {"at 2m crash m5 for 5s", true},
-		"a follower is gone for good":         {"at 20s crash follower", true},
-		"a follower is slow for good":         {"at 20s slow follower to 1%", true},
-		"two servers are apart for good":      {"at 20s partition m1 | m2", true},
-		"all links lose frames for good":      {"at 20s drop 1%", false},
-		"most servers have the wrong time":    {"at 20s skew m1, m2 ahead 1h", false},
-		"after the time was stepped":          {"at 10s skew all ahead 1h for 30s", true},
-		"after an upgrade":                    {"at 10s upgrade all", true},
-		"while most servers are not upgraded": {"at 10s upgrade m1", false},
+		"without faults":                    {"", true},
+		"the scenario allows more":          {"promise timely within 4s", false},
+		"long after a fault":                {"at 20s crash leader for 5s", true},
+		"just after one":                    {"at 2m crash follower for 5s", false},
+		"just after one of a single worker": {"at 2m crash m5 for 5s", true},
+		"a follower is gone for good":       {"at 20s crash follower", true},
+		"a follower is slow for good":       {"at 20s slow follower to 1%", true},
+		"two servers are apart for good":    {"at 20s partition m1 | m2", true},
+		"all links lose frames for good":    {"at 20s drop 1%", false},
+		"most servers have the wrong time":  {"at 20s skew m1, m2 ahead 1h", false},
+		"after the time was stepped":        {"at 10s skew all ahead 1h for 30s", true},
+		"after an upgrade":                  {"at 10s upgrade all", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := parse(t, "members 3 servers, 2 agents\nlasts 150s\njob a every 5s takes 4s\n"+c.lines)

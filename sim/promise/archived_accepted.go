@@ -10,8 +10,6 @@ import (
 )
 
 const (
-	// acceptedFrom is the version of Apply since which the archive gets accepted work.
-	acceptedFrom = 9
 
 	// acceptedWithin is how long accepted work may take to reach a healthy bucket: 10 s between two files, and time to
 	// seal and write one.
@@ -52,19 +50,13 @@ func (t *checker) checkAccepted(set *Commit, found rowIndex) {
 			}
 		}
 	}
-	excused, version := join(unhealthy), uint64(0)
-	if t.Opening != nil {
-		version = uint64(t.Opening.Meta.GetVersion())
-	}
+	excused := join(unhealthy)
 	for i := range t.Commits {
 		c := &t.Commits[i]
 		by := c.At + acceptedWithin
 		for _, e := range c.Events {
-			if e.GetKind() == store.EventVersionRaised {
-				version = e.GetVersion()
-			}
 			a, what := acceptanceOf(e)
-			isDue := what != "" && version >= acceptedFrom && c.Index > set.Index && by < t.End
+			isDue := what != "" && c.Index > set.Index && by < t.End
 			if !isDue || excused.touch(c.At, by) || found.inGap(e) || t.keepsNoHistory(e) {
 				continue
 			}

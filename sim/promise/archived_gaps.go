@@ -59,11 +59,9 @@ func (t *checker) checkCovered(rows []*orrerypb.ArchiveRow) {
 	}
 	slack := greatestStepBack(commits)
 	steps := timeStepsIn(commits)
-	formerSteps := timeStepsIn(upToLastUpgrade(commits)) // before version 8, a run did not keep its first stamp
 	for i, c := range commits {
 		for _, e := range runsCreatedBy(c) {
-			isKnown := func(ns int64) bool { return known[run{e.Execution, ns}] }
-			if slices.ContainsFunc(creationStamps(e.AtNs, i, formerSteps), isKnown) {
+			if known[run{e.Execution, e.AtNs}] {
 				continue
 			}
 			stamps := creationStamps(e.AtNs, i, steps)
@@ -78,16 +76,6 @@ func (t *checker) checkCovered(rows []*orrerypb.ArchiveRow) {
 			}
 		}
 	}
-}
-
-// upToLastUpgrade returns the commits that an earlier version of the state may have applied.
-func upToLastUpgrade(commits []Commit) []Commit {
-	for i, c := range slices.Backward(commits) {
-		if slices.ContainsFunc(c.Events, func(e *orrerypb.Event) bool { return e.Kind == store.EventVersionRaised }) {
-			return commits[:i+1]
-		}
-	}
-	return nil
 }
 
 // loggedStep is a step of the cluster's time that took effect.

@@ -85,7 +85,7 @@ func (r *reader) putNamed(e *orrerypb.Event) {
 	if write.version == 0 && r.followRename(e.GetName()) {
 		return
 	}
-	write.reservesUsers = !r.upgraded
+	write.reservesUsers = true
 	r.revise(func(c *catalog) { c.put(write) })
 }
 

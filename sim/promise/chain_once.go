@@ -30,7 +30,6 @@ func walkChains(t *checker) *chainWalk {
 	w := &chainWalk{
 		checker:       t,
 		parents:       map[execution.ID][]*executionFacts{},
-		currentSince:  t.raised(currentValuesFrom),
 		decided:       map[*executionFacts]bool{},
 		current:       map[job.UID]*version{},
 		trees:         map[execution.ID]*tree{},
@@ -71,7 +70,6 @@ type chainWalk struct {
 	requiredByKey map[chainKey]*requiredDecision
 	required      []*requiredDecision
 	parents       map[execution.ID][]*executionFacts // of each child, and its repairs
-	currentSince  time.Duration                      // see currentValuesFrom
 	decided       map[*executionFacts]bool           // the children that a decision has created, required or not
 }
 
@@ -149,7 +147,7 @@ func (w *chainWalk) closed(x *executionFacts) {
 	if x.outcome == execution.OutcomeCancelled && x.backfill != nil && x.backfill.cancelled.before(x.closed) {
 		dependents = nil
 	}
-	if x.job.deleted.before(x.closed) && x.closed.at >= w.raised(version6) {
+	if x.job.deleted.before(x.closed) {
 		dependents = nil // they need another job of that name
 	}
 	if x.taker != nil {
@@ -347,9 +345,6 @@ func (w *chainWalk) checkOrder(parent, child *executionFacts) bool {
 	}
 	return false
 }
-
-// itemsGoOnFrom is the version of Apply since which items continue in the next job.
-const itemsGoOnFrom = 8
 
 // followsItems reports whether a definition asks for the items of a job.
 func followsItems(def job.Job, name string) bool {

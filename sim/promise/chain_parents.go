@@ -7,9 +7,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
-// currentValuesFrom is the first version of the state in which a repair changes what its tree hands down.
-const currentValuesFrom = 8
-
 // parentsOf returns the parents that an execution had when it got its members; none for a root and its repairs.
 func (t *checker) parentsOf(x *executionFacts) []*executionFacts {
 	l := t.ledger()
@@ -21,7 +18,7 @@ func (t *checker) parentsOf(x *executionFacts) []*executionFacts {
 
 // handDown makes an end that replaces another a parent of the executions that wait after it.
 func (w *chainWalk) handDown(tr *tree, x *executionFacts) {
-	replaces := (x.cause == execution.CauseRepair || x.formerEnds != nil) && x.closed.at >= w.currentSince
+	replaces := x.cause == execution.CauseRepair || x.formerEnds != nil
 	for _, other := range tr.chained {
 		if replaces && other.waitedAt(x.closed) {
 			w.refresh(tr, other, x.closed)
@@ -52,7 +49,7 @@ func (w *chainWalk) refresh(tr *tree, x *executionFacts, p point) {
 	if x.edited.before(p) {
 		v = x.version
 	}
-	if v == nil || p.at < w.currentSince {
+	if v == nil {
 		return
 	}
 	if parents, ok := joined(v.def, tr.ended); ok && parents != nil {

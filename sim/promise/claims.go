@@ -165,7 +165,7 @@ func (r *reader) replacerByHand(x *executionFacts) *executionFacts {
 	isRegular := x.cause == execution.CauseScheduled || x.cause == execution.CauseCatchUp ||
 		x.cause == execution.CauseChain
 	isReplaced := x.outcome == execution.OutcomeCancelled && x.reason == execution.ReasonReplaced && len(x.attempts) == 0
-	if !isRegular || !isReplaced || r.raised < fineWorkFrom {
+	if !isRegular || !isReplaced {
 		return nil
 	}
 	for _, y := range slices.Backward(x.job.executions) {

@@ -46,7 +46,7 @@ func newTimekeeping(t *checker) *timekeeping {
 	w := &timekeeping{checker: t, skew: t.Config.WithDefaults().MaxClockSkew, unknowable: t.mostlyWrong()}
 	disturbed := join(t.disturbed())
 	w.unknowable = slices.DeleteFunc(w.unknowable, func(s span) bool {
-		return s.to-s.from < glitch+clockRecovery && !disturbed.touch(s.from, s.to) && t.raised(version7) < s.from
+		return s.to-s.from < glitch+clockRecovery && !disturbed.touch(s.from, s.to)
 	})
 	if from, to := t.Misled(); from < to {
 		w.unknowable = join(append(w.unknowable, span{from, to}))
@@ -57,10 +57,6 @@ func newTimekeeping(t *checker) *timekeeping {
 				w.unknowable = append(w.unknowable, span{fail.from, d.to})
 			}
 		}
-	}
-	if raised := t.raised(version6); len(w.unknowable) > 0 && w.unknowable[0].from < raised {
-		// A state of an older version cannot set its time.
-		w.unknowable = append(w.unknowable, span{w.unknowable[0].from, max(raised, raised+clockRecovery)})
 	}
 	w.unknowable = join(w.unknowable)
 	w.late = w.skew + 5*t.Config.WithDefaults().HeartbeatEvery
@@ -411,16 +407,14 @@ func (w *timekeeping) checkDeadline(x *executionFacts) {
 
 // itemsHeldFor returns for how long holds of its items have stopped the deadline of an execution.
 func (w *timekeeping) itemsHeldFor(x *executionFacts) (sum time.Duration) {
-	const stopsDeadlines = 8 // the first version of the state that does
 	if !x.fansOut() {
 		return 0
 	}
-	from := w.raised(stopsDeadlines)
 	var since time.Duration // 0: they are not held
 	for _, c := range w.Commits {
 		for _, e := range c.Events {
 			switch {
-			case e.GetKind() != store.EventSlotsHeld || e.GetExecution() != uint64(x.id) || c.At < from:
+			case e.GetKind() != store.EventSlotsHeld || e.GetExecution() != uint64(x.id):
 			case e.GetReason() != "":
 				since = cmp.Or(since, c.At)
 			case since != 0:

@@ -32,7 +32,7 @@ func (w *timekeeping) checkSteps() {
 func (w *timekeeping) heardAllClocks(at time.Duration) bool {
 	from := at - 2*glitch
 	led := slices.ContainsFunc(w.Leaders, func(l Leadership) bool { return l.From < from && (l.To < 0 || at < l.To) })
-	return led && w.raised(version7) < from && !slices.ContainsFunc(w.Faults, func(f Fault) bool {
+	return led && !slices.ContainsFunc(w.Faults, func(f Fault) bool {
 		return !isClockFault(&f) && f.From <= at && (f.To < 0 || from <= f.To)
 	})
 }

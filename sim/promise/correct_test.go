@@ -19,6 +19,7 @@ import (
 // drawHonest draws a correct history of some minutes: jobs of all kinds that are edited, deleted, toggled, run
 // and cancelled, a paused scheduler, an idle leader, and processes that fail or whose member falls silent.
 func drawHonest(t *rapid.T, m *model) {
+	m.notifyEnds()
 	m.plan = func(job string, a *orrerypb.AttemptRef) plan {
 		p := plan{
 			takes:  time.Duration(rapid.IntRange(1, 9000).Draw(t, "takes")) * time.Millisecond,

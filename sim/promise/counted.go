@@ -82,15 +82,13 @@ type jobHistory struct {
 	least   int    // the smallest number of runs that the history had to keep
 	most    int    // the largest number of runs that it could keep, apart from the latest failure and those set aside
 
-	unlimited bool // it sets no limit
-	byAge     bool // in a state that then keeps failures by age
+	unlimited bool // it sets no limit, and so keeps failures by age
 	failures  int  // since then, as are the following
 	others    int  // runs that did not fail, since the latest failure
 }
 
 // The limits of a job that sets none.
 const (
-	formerHistory  = 20 // runs, before version 7
 	defaultHistory = 100
 	mostByAge      = 10_000
 )
@@ -103,13 +101,11 @@ func (p *jobHistory) byAgeAtLeast() int {
 
 // jobHistories tracks the histories of all jobs through the log.
 type jobHistories struct {
-	byUID  map[uint64][]jobHistory
-	raised bool // to the version that keeps skips apart
-	byAge  bool // to the version that keeps failures by age
-	older  map[uint64]bool
-	ended  map[uint64]bool // by execution
-	ends   map[uint64]int  // how often each has
-	until  uint64          // the first entry that removed executions because of age or total size; 0: none
+	byUID map[uint64][]jobHistory
+	older map[uint64]bool
+	ended map[uint64]bool // by execution
+	ends  map[uint64]int  // how often each has
+	until uint64          // the first entry that removed executions because of age or total size; 0: none
 }
 
 // checkHistories compares the job histories that clients read with the log, at the index
@@ -145,7 +141,7 @@ func (t *checker) checkHistories() {
 			case int(s.GetKept()-s.GetSkipsKept()) < past.byAgeAtLeast():
 				fail("has %d runs in its history; with the failures that it keeps by age, it needs %d",
 					s.GetKept()-s.GetSkipsKept(), past.byAgeAtLeast())
-			case !past.byAge && aside > owed && !s.GetMoved():
+			case !past.unlimited && aside > owed && !s.GetMoved():
 				fail("keeps %d executions beyond its limit; %d had left owed work undone", aside, owed)
 			case (s.GetLastFailure() == past.failure) == past.void:
 				fail("failed last in execution %d; it was %d", s.GetLastFailure(), past.failure)
@@ -166,7 +162,7 @@ func (t *checker) keptForRepair(uid job.UID, index uint64) int {
 }
 
 // at returns the expected history of a job at an index. It is unknown for executions from
-// before the state was raised, and for those removed because of their age.
+// before the history began, and for those removed because of their age.
 func (p *jobHistories) at(uid, index uint64) (past jobHistory, known bool) {
 	all := p.byUID[uid]
 	i, exact := slices.BinarySearchFunc(all, index, func(past jobHistory, index uint64) int {
@@ -213,21 +209,6 @@ func (p *jobHistories) event(t *checker, index uint64, e *orrerypb.Event) {
 		p.byUID[e.GetUid()] = append(all, past)
 	}
 	switch e.GetKind() {
-	case store.EventVersionRaised:
-		p.raised = p.raised || e.GetVersion() >= version3
-		if !p.byAge && e.GetVersion() >= version7 {
-			p.byAge = true
-			for uid, all := range p.byUID {
-				if past := all[len(all)-1]; past.unlimited {
-					past.index = index
-					past.byAge = true
-					past.most = max(past.most, defaultHistory)
-					p.byUID[uid] = append(
-						slices.DeleteFunc(all, func(old jobHistory) bool { return old.index == index }), past,
-					)
-				}
-			}
-		}
 	case store.EventHistoryForgotten:
 		p.until = cmp.Or(p.until, index)
 	case store.EventHistoryCleared:
@@ -237,19 +218,14 @@ func (p *jobHistories) event(t *checker, index uint64, e *orrerypb.Event) {
 				least:     past.least,
 				most:      past.most,
 				unlimited: past.unlimited,
-				byAge:     past.byAge,
 			}
 		})
 	case store.EventJobPut:
 		if v := t.ledger().byUID[job.UID(e.GetUid())].version(e.GetVersion()); v != nil {
 			history := v.def.WithDefaults(v.config).History
-			if v.def.History == 0 && !p.byAge && !followsDkron(v.def, v.config) {
-				history = formerHistory
-			}
 			change(func(past *jobHistory) {
 				past.unlimited = v.def.History == 0
-				past.byAge = v.def.History == 0 && p.byAge
-				if !past.byAge {
+				if !past.unlimited {
 					past.failures = 0
 					past.others = 0
 				}
@@ -258,7 +234,6 @@ func (p *jobHistories) event(t *checker, index uint64, e *orrerypb.Event) {
 			})
 		}
 	case store.EventSkipped, store.EventExecutionClosed:
-		p.older[e.GetUid()] = p.older[e.GetUid()] || !p.raised
 		p.ended[e.GetExecution()] = true
 		newer := t.ledger().byID[execution.ID(e.GetExecution())].newerAtEnd(p.ends[e.GetExecution()])
 		p.ends[e.GetExecution()]++
@@ -293,11 +268,11 @@ func (p *jobHistory) closed(e *orrerypb.Event, newer execution.Outcome) {
 			p.failure = e.GetExecution()
 			p.void = false
 		}
-		if p.byAge {
-			p.failures = p.failures + 1
+		if p.unlimited {
+			p.failures++
 			p.others = 0
 		}
-	case p.byAge:
+	case p.unlimited:
 		p.others++
 	}
 	p.runs++

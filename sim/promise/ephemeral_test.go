@@ -9,14 +9,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// raised is a run of a state that has been raised to this release's version.
-func raised(change func(m *model)) func(*model) {
-	return func(m *model) {
-		m.commit(&orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}})
-		change(m)
-	}
-}
-
 // listJobs makes a client list all jobs.
 func (m *model) listJobs() {
 	r := &orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{}}}
@@ -36,12 +28,12 @@ var once = job.Job{Name: "once", Schedule: "@every 6s", Executor: "shell", Ephem
 
 func TestAnEphemeralJobIsDecidedUntilItSucceeds(t *testing.T) {
 	history := func(change func(m *model)) func(*model) {
-		return raised(func(m *model) {
+		return func(m *model) {
 			m.put(once)
 			m.put(backup)
 			change(m)
 			m.heal()
-		})
+		}
 	}
 	child := job.Job{Name: "child", Needs: []job.Need{{Job: "once"}}, Executor: "shell"}
 	for _, promise := range []string{"revision-atomic", "every-due-decided-once", "calendar", "nothing-forged"} {
@@ -79,7 +71,7 @@ func TestAnEphemeralJobIsDecidedUntilItSucceeds(t *testing.T) {
 
 func TestJobsAreDeletedOnlyOnRequest(t *testing.T) {
 	expired := func(change func(m *model)) func(*model) {
-		return raised(func(m *model) {
+		return func(m *model) {
 			change(m)
 			m.with(job.Job{
 				Name:      "past",
@@ -90,16 +82,20 @@ func TestJobsAreDeletedOnlyOnRequest(t *testing.T) {
 			if forget := m.state.Retention(m.clock()); forget != nil {
 				m.propose(&orrerypb.Command{Body: &orrerypb.Command_Forget{Forget: forget}})
 			}
-		})
+		}
 	}
 	runCases(t, "nothing-forged", map[string]testCase{
 		"past its end it stays": {setup: expired(func(*model) {})},
 		"a client deletes it": {
 			setup: expired(func(m *model) { m.after(30*time.Second, func() { m.drop("past") }) }),
 		},
-		"expiry deletes it": {
-			setup:     expired(func(m *model) { m.state.Mutate("expiry-deletes") }),
-			violation: "past was deleted at 00:01:00, but no client asked for it",
+		"it is deleted unasked": {
+			setup: func(m *model) {
+				expired(func(*model) {})(m)
+				last := &m.Commits[len(m.Commits)-1]
+				last.Events = append(last.Events, &orrerypb.Event{Kind: store.EventJobDeleted, Job: "past", Uid: 1})
+			},
+			violation: "but no client asked for it",
 		},
 	})
 }
@@ -107,7 +103,7 @@ func TestJobsAreDeletedOnlyOnRequest(t *testing.T) {
 func TestReportedHistoriesMatchTheLog(t *testing.T) {
 	long := job.Job{Name: "long", Schedule: "@every 1s", Executor: "shell", Overlap: job.OverlapSkip, History: 2}
 	history := func(change func(m *model)) func(*model) {
-		return raised(func(m *model) {
+		return func(m *model) {
 			m.plan = func(_ string, a *orrerypb.AttemptRef) plan {
 				return plan{takes: 9 * time.Second, exit: int(a.GetExecution() & 1)} // the first fails
 			}
@@ -118,7 +114,7 @@ func TestReportedHistoriesMatchTheLog(t *testing.T) {
 				m.until(m.now + 5*time.Second)
 				m.listJobs()
 			}
-		})
+		}
 	}
 	say := func(change func(s *orrerypb.JobState)) func(*model) {
 		return func(m *model) {
@@ -152,7 +148,7 @@ func TestReportedHistoriesMatchTheLog(t *testing.T) {
 
 func TestAPauseOfWritesHolds(t *testing.T) {
 	paused := func(change func(m *model)) func(*model) {
-		return raised(func(m *model) {
+		return func(m *model) {
 			m.put(backup)
 			m.ask(&orrerypb.Request{
 				Body: &orrerypb.Request_Pause{Pause: &orrerypb.PauseRequest{Paused: true, Writes: true}},
@@ -161,7 +157,7 @@ func TestAPauseOfWritesHolds(t *testing.T) {
 			change(m)
 			m.until(10 * time.Second)
 			m.put(once)
-		})
+		}
 	}
 	runCases(t, "acked-is-durable", map[string]testCase{
 		"writes are refused": {setup: paused(func(*model) {}), checks: 3},

@@ -16,9 +16,6 @@ import (
 const (
 	// maxMissed limits how many missed due times one wrong decision adds.
 	maxMissed = 1000
-
-	// version7 of Apply never fires a due time again after the time has stepped back.
-	version7 = 7
 )
 
 // everyDueDecidedOnce walks through the log of each job and compares its decisions with

@@ -18,7 +18,7 @@ import (
 // not declared lost.
 
 func (t *checker) checkNeverStarted() {
-	from, l := t.raised(version6), t.ledger()
+	l := t.ledger()
 	for i := range t.Processes {
 		p := &t.Processes[i]
 		if a := l.assignmentOf(p); a != nil && a.withdrawn.happened() && t.covers(p.Job) {
@@ -32,7 +32,7 @@ func (t *checker) checkNeverStarted() {
 			continue
 		}
 		for _, a := range x.attempts {
-			if !a.lost.happened() || a.lost.at < from || l.processOf(a.id, a.fence) != nil {
+			if !a.lost.happened() || l.processOf(a.id, a.fence) != nil {
 				continue
 			}
 			t.checks++
@@ -83,12 +83,12 @@ func (t *checker) checkLate() {
 	if slices.ContainsFunc(t.Clocks, func(c Clock) bool { return piece{Clock: c}.bad() }) {
 		return
 	}
-	from, l := t.raised(version6), t.ledger()
+	l := t.ledger()
 	for i := range t.Processes {
 		p := &t.Processes[i]
 		x := l.byID[p.Attempt.Execution]
 		if x == nil || x.version == nil || x.version.def.StartDeadline == 0 ||
-			x.backfill != nil || p.Attempt.N > 1 || x.created.at < from || !t.covers(p.Job) {
+			x.backfill != nil || p.Attempt.N > 1 || !t.covers(p.Job) {
 			continue
 		}
 		t.checks++
@@ -107,14 +107,10 @@ func (t *checker) checkLate() {
 
 // The checks below cover executions that find no member in time. Scheduled ones follow the misfire policy.
 
-// unplaced returns when each execution was first reported to have no member, and since when leaders
-// report that.
-func (h *History) unplaced() (reported map[execution.ID]time.Duration, from time.Duration) {
-	reported, from = map[execution.ID]time.Duration{}, forever
+// unplaced returns when each execution was first reported to have no member.
+func (h *History) unplaced() map[execution.ID]time.Duration {
+	reported := map[execution.ID]time.Duration{}
 	holdEnds := map[uint64]int64{} // the stamp of the latest, by execution
-	if h.Opening != nil && h.Opening.Meta.GetVersion() >= version3 {
-		from = h.start()
-	}
 	for i := range h.Commits {
 		c := &h.Commits[i]
 		if !admitted(c) {
@@ -124,21 +120,18 @@ func (h *History) unplaced() (reported map[execution.ID]time.Duration, from time
 			for _, item := range command.GetAssign().GetItems() {
 				id := execution.ID(item.GetExecution())
 				_, known := reported[id]
-				if !known && len(item.GetSlots()) == 0 && from != forever && !isVoidReport(c, item, holdEnds) {
+				if !known && len(item.GetSlots()) == 0 && !isVoidReport(c, item, holdEnds) {
 					reported[id] = c.At
 				}
 			}
 		}
 		for _, e := range c.Events {
-			if e.GetKind() == store.EventVersionRaised && e.GetVersion() >= version3 {
-				from = min(from, c.At)
-			}
 			if e.GetKind() == store.EventHoldEnded {
 				holdEnds[e.GetExecution()] = e.GetAtNs()
 			}
 		}
 	}
-	return reported, from
+	return reported
 }
 
 // isVoidReport reports whether an item of the commit c is about a wait from before a hold, and has had no effect.
@@ -151,7 +144,7 @@ func isVoidReport(c *Commit, item *orrerypb.AssignItem, holdEnds map[uint64]int6
 // checkUnplaced checks that leaders report an execution without a member only after the full waiting
 // time.
 func (t *checker) checkUnplaced() {
-	reported, _ := t.unplaced()
+	reported := t.unplaced()
 	for _, x := range t.ledger().executions {
 		at, ok := reported[x.id]
 		if !ok || !t.covers(x.job.name) || !x.permitted.happened() || at < x.released.at || at <= x.holdEnded().at {

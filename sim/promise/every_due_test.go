@@ -417,7 +417,6 @@ func overlapping(j job.Job) func(*model) {
 func withoutMember(misfire schedule.Misfire, after time.Duration, change func(m *model)) func(m *model) {
 	const s = time.Second
 	return func(m *model) {
-		m.commit(&orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: version3}})
 		job := backup
 		job.Misfire = misfire
 		m.with(job, 95*s)

@@ -1,9 +1,8 @@
 package promise
 
-// The reference scheduler needs a scenario and an empty state to begin with. Recordings and histories that a program has
-// built lack one of these. It also leaves out the runs during an upgrade, or after a step
-// of the time. There, the files fallback_*.go check the basic rules from the log alone. They must accept a new feature,
-// but need not judge it.
+// The reference scheduler needs a scenario and an empty state to begin with. Recordings and histories that a program
+// has built lack one of these. It also leaves out the runs after a step of the time. There, the files fallback_*.go
+// check the basic rules from the log alone. They must accept a new feature, but need not judge it.
 
 // fallback stands in for the reference's share of a promise.
 type fallback struct {

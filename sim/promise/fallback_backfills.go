@@ -54,7 +54,7 @@ func (t *checker) checkDues(b *backfill, v *version) {
 	}
 	var want, got []moment
 	from, to := schedule.Date(b.request.GetFromDate()), schedule.Date(b.request.GetToDate())
-	if from < o.dateFor(v.job.created) && t.raised(version7) <= b.at { // an interval continues backwards
+	if from < o.dateFor(v.job.created) { // an interval continues backwards
 		past := *v
 		past.reach = int64(from-unixDate-2) * dayNanos
 		o, _ = t.ledger().timetableOf(&past)

@@ -47,7 +47,7 @@ func (t *checker) checkPauseAfter(j *jobFacts) {
 			}
 		} else if x.outcome == execution.OutcomeSucceeded {
 			older := len(x.attempts) > 0 && x.attempts[0].assigned.before(began) &&
-				began.happened() && t.raised(version7) < began.at
+				began.happened()
 			failures, want = 0, want && older && !causes[x.id]
 		} else if counts {
 			failures++

@@ -26,14 +26,12 @@ func enoughTargets(t *checker) {
 
 // availableFor returns how many members could take an execution at a point.
 func (t *checker) availableFor(x *executionFacts, p point) (n int) {
-	_, confined := t.ledger().catalogAt(p).scopes[x.version.def.Scope()]
-	anyRelease := x.version.def.Params == nil && !confined
 	for _, m := range t.Members {
 		if !x.placement.Matches(m.Tags) || !t.suits(m, x.version, p) || !t.InCore(m.Name) {
 			continue
 		}
 		paused := t.pausedBetween(m.coveredBy, p.at-time.Second, p.at+time.Second) != nil
-		if !paused && (anyRelease || t.Upgraded(m.Name) <= t.Healed) {
+		if !paused {
 			n++
 		}
 	}

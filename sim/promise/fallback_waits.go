@@ -13,7 +13,6 @@ import (
 func waits(t *checker) {
 	l := t.ledger()
 	w := newTimekeeping(t)
-	from := t.raised(version6)
 	requested, log := map[execution.ID]schedule.Date{}, readRequests(t.History)
 	for _, r := range t.Requests {
 		for _, e := range log.effects[r.Request.GetRequestId()] {
@@ -23,7 +22,7 @@ func waits(t *checker) {
 		}
 	}
 	for _, x := range l.executions {
-		if x.version == nil || x.created.at <= from || !t.covers(x.job.name) {
+		if x.version == nil || !t.covers(x.job.name) {
 			continue
 		}
 		t.checks++
@@ -65,7 +64,7 @@ func (t *checker) checkDate(x *executionFacts, want schedule.Date) {
 			x.id, x.job.name, moment(x.created.at), x.date, want)
 	}
 	for _, p := range l.processes[x.id] {
-		if p.Date != x.date && !t.Upgrade { // the previous release passes none on
+		if p.Date != x.date {
 			t.violation(p.Started, "attempt %v of %s was given the date %q; its execution is for %q",
 				p.Attempt, p.Job, p.Date, x.date)
 		}
@@ -96,7 +95,7 @@ func (t *checker) awaited(x *executionFacts, p point) (name string, since point)
 		if end == nil || !satisfies(need.On, end.outcome) {
 			return need.Job, p
 		}
-		if t.raised(version7) < x.created.at && slices.ContainsFunc(other.job.executions, func(y *executionFacts) bool {
+		if slices.ContainsFunc(other.job.executions, func(y *executionFacts) bool {
 			return y.date == x.date && y.backfill == x.backfill && y.due != 0 && y.due <= x.due && y.openAt(p)
 		}) {
 			return need.Job, p

@@ -9,7 +9,6 @@ package promise
 
 import (
 	"hash/crc64"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -56,7 +55,6 @@ type History struct {
 	Retained  []execution.ID // in the state at the end, if the history may exceed its limits
 	Core      []string       // members that are healthy from Healed on, as are the links among them; empty: all
 
-	Upgrade  bool // the members started as a previous release
 	Stopped  bool // ended early, so nothing was due at the end
 	RealTime bool // it ran on real machines, whose load and clocks nobody controls
 	API      bool // clients used the HTTP API; see FillIn
@@ -526,27 +524,6 @@ func (h *History) inPause(replica *store.State, member string, wall time.Time) b
 	_, now := pauses.At(wall)
 	_, just := pauses.At(wall.Add(-2 * h.Config.HeartbeatEvery))
 	return now || just
-}
-
-// Upgraded returns since when a member has run this release: 0 in a run without upgrades, and the longest duration if
-// it never has. A remote worker can do so once all servers do.
-func (h *History) Upgraded(member string) (since time.Duration) {
-	if h.member(member).Remote != nil {
-		for _, m := range h.Members {
-			if m.Server {
-				since = max(since, h.Upgraded(m.Name))
-			}
-		}
-		return since
-	}
-	for _, f := range h.Faults {
-		if f.Verb == "upgrade" && f.To >= 0 && slices.Contains(f.Members, member) {
-			return f.To
-		} else if f.Verb == "upgrade" {
-			since = math.MaxInt64
-		}
-	}
-	return since
 }
 
 // full reports whether all slots of a member were taken by processes at a time, or just before. Jobs that run on

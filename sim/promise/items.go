@@ -82,8 +82,7 @@ func parallelRespected(t *checker) {
 		for _, p := range l.processes[x.id] {
 			t.checks++
 			running = append(slices.DeleteFunc(running, func(o *Process) bool {
-				isUncounted := x.version.hasEarlierRules() && t.lostBy(o, p.Started)
-				return o.until() <= p.Started || t.mayOverlap(o, p.Started) || isUncounted
+				return o.until() <= p.Started || t.mayOverlap(o, p.Started)
 			}), p)
 			if limit, _ := t.parallelAt(x, t.pointAt(p.Started)); limit > 0 && len(running) > limit {
 				t.violation(p.Started,

@@ -41,15 +41,12 @@ func (t *checker) lackingCause(x *executionFacts) string {
 			return "job that it needs"
 		}
 	case source.GetUid() != 0 && source.GetSource() != "" && x.booking.version != nil: // only watchers name the uid
-		if len(x.booking.version.def.Triggers) == 0 && x.booking.at >= t.raised(triggersCheckedFrom) {
+		if len(x.booking.version.def.Triggers) == 0 {
 			return "trigger when " + source.GetSource() + " was booked"
 		}
 	}
 	return ""
 }
-
-// triggersCheckedFrom is the first version of the state that refuses the booking of a trigger that was removed.
-const triggersCheckedFrom = 9
 
 // inForce returns the versions of a job that were in force at some time between two points.
 func (j *jobFacts) inForce(from, to point) (all []*version) {

@@ -6,9 +6,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
-// editsCheckedFrom is the first version of the state in which an edit keeps the due times that any pause holds.
-const editsCheckedFrom = 9
-
 // editsDoNoHarm checks each edit that leaves a job's past due times where they are. Such an edit
 // skips no due time that a pause still holds, and stops no execution that has begun. An edit of the days alone skips
 // none after the last day that differs.
@@ -16,7 +13,7 @@ func editsDoNoHarm(t *checker) {
 	for _, j := range t.ledger().jobs {
 		for i := 1; i < len(j.versions) && t.covers(j.name); i++ {
 			former, edit := j.versions[i-1], j.versions[i]
-			if edit.revised || edit.at < t.raised(editsCheckedFrom) {
+			if edit.revised {
 				continue
 			}
 			if !t.movesNoDueTime(former, edit) {

@@ -148,8 +148,7 @@ type version struct {
 	toggle bool              // it only enabled or disabled the job
 	next   int64             // the head it set or kept; 0: none
 
-	namesRules bool // otherwise def has those of the state that it was written in
-	overtakes  bool // its head is before a due time that was decided early, so the time in between is undecided
+	overtakes bool // its head is before a due time that was decided early, so the time in between is undecided
 
 	calendars *calendars // current at the write
 
@@ -238,7 +237,6 @@ type executionFacts struct {
 	formerEnds  []*executionFacts // copies from each time that it was reopened
 	reopened    point             // of such a copy
 	cancelled   point             // when further attempts were ruled out
-	sparesSkips bool              // it ended under a version in which an attempt that never started is no error
 	dropped     bool              // it was cancelled with its backfill before it started
 	outcome     execution.Outcome
 	reason      execution.Reason
@@ -489,8 +487,6 @@ func (r *reader) begin(h *History) {
 		r.formerOpen[id] = true
 	}
 	r.paused = o.Meta.GetPaused()
-	r.raised = uint64(o.Meta.GetVersion())
-	r.upgraded = o.Meta.GetSharesUsers() || (r.raised > 1 && r.raised < version7)
 	r.config = wire.ToConfig(o.Meta.GetConfig()).WithDefaults()
 	if r.paused {
 		r.pauses = append(r.pauses, pauseSpan{from: r.point})
@@ -502,7 +498,7 @@ func (r *reader) begin(h *History) {
 			c.put(namedWrite{
 				WriteNamed:    &orrerypb.WriteNamed{Named: n.GetNamed()},
 				latest:        n.GetUpdatedNs(),
-				reservesUsers: !r.upgraded,
+				reservesUsers: true,
 			})
 		})
 	}
@@ -627,7 +623,7 @@ func (x *executionFacts) tally() (successes, errors uint64) {
 	for _, a := range x.attempts {
 		if a.outcome == execution.OutcomeSucceeded && !a.lost.happened() {
 			successes++
-		} else if a.outcome != execution.OutcomeSkipped || a.lost.happened() || !x.sparesSkips {
+		} else if a.outcome != execution.OutcomeSkipped || a.lost.happened() {
 			errors++
 		}
 	}

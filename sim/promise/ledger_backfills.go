@@ -32,7 +32,7 @@ func (r *reader) cancelled(b *backfill) {
 		b.cancelled = r.point
 	}
 	if len(r.stops) == 0 { // a failure has stopped it
-		b.owesRest = r.raised >= fineWorkFrom
+		b.owesRest = true
 		return
 	}
 	if r.stops[0] && !b.stopped.happened() {

@@ -13,7 +13,7 @@ import (
 
 // noteLacking updates the members that x lacks, for an event that assigns an attempt.
 func (r *reader) noteLacking(x *executionFacts, e *orrerypb.Event) {
-	if r.raised < fineWorkFrom || x.version == nil || x.fansOut() {
+	if x.version == nil || x.fansOut() {
 		return
 	}
 	if x.chosen == nil && !x.pinned && !x.version.def.Ephemeral {

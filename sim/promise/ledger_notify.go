@@ -12,17 +12,13 @@ import (
 
 // This file derives from the log which notifications are required.
 
-// startsNotifiedFrom is the version of Apply since which starts are reported too, and ends only where
-// requested. Before it, all ends are reported to the members' receiver.
-const startsNotifiedFrom = 2
-
 func (r *reader) requireStart(x *executionFacts) {
-	if r.raised < startsNotifiedFrom || x.version == nil {
+	if x.version == nil {
 		return
 	}
 	own, members := x.version.def.Notify.NotifiesStart(r.config.Notify)
 	r.require(x, store.NotificationBefore, own, members)
-	if r.raised >= newsFrom && x.version.def.Notify.SlowAfter > 0 {
+	if x.version.def.Notify.SlowAfter > 0 {
 		own, members := x.version.def.Notify.Receivers(r.config.Notify, job.Occasion{News: job.NewsSlow})
 		if own || members != job.AudienceNone {
 			x.slowAfter = x.version.def.Notify.SlowAfter
@@ -33,13 +29,8 @@ func (r *reader) requireStart(x *executionFacts) {
 func (r *reader) requireEnd(x *executionFacts) {
 	switch {
 	case x.outcome == execution.OutcomeSkipped:
-	case r.raised < startsNotifiedFrom:
-		r.require(x, store.NotificationAfter, false, true)
 	case x.version == nil:
-	case r.raised < newsFrom:
-		own, members := x.version.def.Notify.NotifiesEnd(r.config.Notify, x.outcome)
-		r.require(x, store.NotificationAfter, own, members)
-	case r.raised >= fineWorkFrom && x.cause == execution.CauseRepair && x.reason == execution.ReasonIncomplete && len(x.attempts) == 0:
+	case x.cause == execution.CauseRepair && x.reason == execution.ReasonIncomplete && len(x.attempts) == 0:
 		x.restatesFailure = true
 		r.endOf(x)
 	case x.formerEnds == nil:
@@ -63,24 +54,17 @@ func (r *reader) require(x *executionFacts, kind string, own, members bool) {
 	}
 }
 
-// newsFrom is the version of Apply that introduced notifications about problems of jobs.
-const newsFrom = 5
-
-// missedByDefaultFrom is the version of Apply since which missed runs are reported unless a list of events leaves
-// them out. With a start_deadline, they are also reported to whoever hears of failures.
-const missedByDefaultFrom = 7
-
 func (r *reader) requireNews(x *executionFacts, kind string, o job.Occasion) bool {
 	if x.version == nil {
 		return false
 	}
 	notify, cluster := x.version.def.Notify, r.config.Notify
-	if r.raised >= missedByDefaultFrom && cluster.When == 0 {
+	if cluster.When == 0 {
 		cluster.When = job.NewsFailure | job.NewsRecovery | job.NewsMissed
 	}
 	own, members := notify.Receivers(cluster, o)
 	hasDeadline := x.version.def.StartDeadline > 0 || x.version.def.Elsewhere()
-	if r.raised >= missedByDefaultFrom && kind == store.NotificationMissed &&
+	if kind == store.NotificationMissed &&
 		hasDeadline && notify.When == 0 && notify.On != job.NotifyNever {
 		_, members = job.Notify{}.Receivers(cluster, o)
 		own = notify.After.URL != ""
@@ -108,7 +92,7 @@ func (r *reader) endOf(x *executionFacts) job.Occasion {
 		r.trouble(x.job, o.News)
 	case x.outcome == execution.OutcomeSucceeded:
 		r.trouble(x.job, 0)
-		x.mayRecover = x.job.backlog.partial && r.raised >= owedFrom
+		x.mayRecover = x.job.backlog.partial
 		if !x.mayRecover && r.recovers(x) {
 			x.job.backlog.late = 0
 			o.Recovers = x.job.trouble
@@ -122,11 +106,11 @@ func (r *reader) endOf(x *executionFacts) job.Occasion {
 // recovers reports whether a success ends the problems of its job: it must leave nothing slow, undone or late. One of a
 // backfill must have settled something itself.
 func (r *reader) recovers(x *executionFacts) bool {
-	if x.job.slow != 0 || (x.ofBackfill() && r.raised >= version7 && !x.settled) {
+	if x.job.slow != 0 || (x.ofBackfill() && !x.settled) {
 		return false
 	}
 	hasUndone := slices.ContainsFunc(x.job.backlog.undone, func(u *undone) bool { return !u.leftOut && !u.outdated })
-	return r.raised < owedFrom || (!hasUndone && x.job.backlog.late == 0)
+	return !hasUndone && x.job.backlog.late == 0
 }
 
 // trouble adds a problem of a job. Problems from before version 5 count only as failures.

@@ -15,12 +15,6 @@ import (
 
 // This file derives from definitions and requests which executions are owed. It never reads what the state has decided.
 
-// owedFrom is the version of Apply since which work is owed.
-const owedFrom = 8
-
-// fineWorkFrom is the version of Apply since which work is told apart by its due time and its chain.
-const fineWorkFrom = 9
-
 // work is what an execution is for.
 type work struct {
 	task
@@ -63,7 +57,7 @@ func (x *executionFacts) sameWork(y *executionFacts) bool { return x.task == y.t
 // parent is. The end that has just decided the join stands in for parents that the state has forgotten.
 func (r *reader) handedWork(added *orrerypb.Event) (w work) {
 	v := r.job(added).current()
-	if v == nil || len(v.def.Needs) < 2 || r.raised < fineWorkFrom {
+	if v == nil || len(v.def.Needs) < 2 {
 		return r.ended
 	}
 	for _, parent := range r.latestEnds(v.def.Needs, execution.ID(added.GetRoot())) {
@@ -92,7 +86,6 @@ func (r *reader) workOf(x *executionFacts, birth *orrerypb.Event) (w work) {
 		w.chain = cmp.Or(w.chain, x.chain)
 	case x.cause == execution.CauseChain, x.cause == execution.CauseRepair, x.version == nil:
 		w.unknown = true
-	case r.raised < owedFrom:
 	case x.cause == execution.CauseBooking:
 		w.subject = " the booking " + birth.GetName()
 	default:
@@ -103,14 +96,12 @@ func (r *reader) workOf(x *executionFacts, birth *orrerypb.Event) (w work) {
 	if x.date != 0 {
 		w.day = x.date
 	}
-	if r.raised >= fineWorkFrom && x.version != nil && x.repairs == nil {
+	if x.version != nil && x.repairs == nil {
 		w = r.refine(w, x)
 	}
-	if r.raised >= owedFrom {
-		w.ownDate = w.ownDate || birth.GetBackfill() != 0
-		w.firm = w.firm || w.isOwn() || (w.day != 0 && r.isDated(x.job)) || r.inPipeline(x.job)
-		w.owed = w.owed || w.firm || r.owesReadDate(x.job, w.day)
-	}
+	w.ownDate = w.ownDate || birth.GetBackfill() != 0
+	w.firm = w.firm || w.isOwn() || (w.day != 0 && r.isDated(x.job)) || r.inPipeline(x.job)
+	w.owed = w.owed || w.firm || r.owesReadDate(x.job, w.day)
 	return w
 }
 
@@ -151,7 +142,7 @@ func (r *reader) isDated(j *jobFacts) bool {
 // enough for that.
 func (r *reader) owesReadDate(j *jobFacts, date schedule.Date) bool {
 	done := max(j.backlog.done, schedule.Date(j.initial.GetDoneDate()))
-	return r.raised >= fineWorkFrom && date != 0 && date != done &&
+	return date != 0 && date != done &&
 		j.current() != nil && !r.isDated(j) && r.dateRead[j.current().def.Name]
 }
 

@@ -21,12 +21,10 @@ type reader struct {
 	point
 	config   job.ClusterConfig // current
 	paused   bool
-	raised   uint64 // version of Apply; 0: the first
-	upgraded bool   // the state has had a version before 7
-	isUnread bool   // the archive of a restore, so that requests with new keys are held
-	open     int    // executions, so far
-	alive    int    // jobs, so far
-	latest   int64  // of all stamps since the cluster's time was set
+	isUnread bool  // the archive of a restore, so that requests with new keys are held
+	open     int   // executions, so far
+	alive    int   // jobs, so far
+	latest   int64 // of all stamps since the cluster's time was set
 
 	dated    map[string]bool    // see isDated; nil: a job has changed since
 	dateRead map[string]bool    // see owesReadDate; it is renewed with dated
@@ -54,11 +52,6 @@ type reader struct {
 	wrote     map[uint64]*Logged // entries by index
 	deletes   map[job.UID]bool   // requested by clients
 }
-
-// version3 of Apply has these changes: a job is deleted only on request or when it is ephemeral
-// and has succeeded; ephemeral jobs run alone; and executions that find no member are reported
-// to the state.
-const version3 = 3
 
 func (r *reader) read(c *Commit) {
 	if !admitted(c) {
@@ -346,9 +339,6 @@ func (r *reader) event(e *orrerypb.Event) {
 		}
 	case store.EventNotificationDropped:
 		r.execution(e).outboxFull = true
-	case store.EventVersionRaised:
-		r.raised = e.GetVersion()
-		r.upgraded = r.upgraded || e.GetVersion() < version7
 	case store.EventPaused:
 		r.paused = true
 		r.pauses = append(r.pauses, pauseSpan{from: r.point})
@@ -418,9 +408,6 @@ func (r *reader) moved(j *jobFacts, e *orrerypb.Event) {
 	}
 	j.updated = min(j.updated, r.stamp)
 	j.decisions = append(j.decisions, &decision{point: r.point, due: e.GetDueNs(), next: next, undone: true})
-	if r.raised < version7 { // it fires them again
-		r.rerunEarly(j, r.stamp)
-	}
 }
 
 // job returns the job of an event.
@@ -451,7 +438,7 @@ func (r *reader) deleted(e *orrerypb.Event) {
 		r.alive--
 	}
 	ephemeral := len(j.versions) > 0 && j.versions[len(j.versions)-1].def.Ephemeral
-	if r.raised >= version3 && !r.deletes[j.uid] && !ephemeral {
+	if !r.deletes[j.uid] && !ephemeral {
 		r.unasked = append(r.unasked, j)
 	}
 	j.deleted = r.point
@@ -490,11 +477,10 @@ func (r *reader) revive(j *jobFacts) {
 	}
 }
 
-// inForce returns the current version with its effective overlap policy: since version 3,
-// ephemeral jobs run alone.
+// inForce returns the current version with its effective overlap policy: ephemeral jobs run alone.
 func (r *reader) inForce(j *jobFacts) *version {
 	v := j.current()
-	if v == nil || r.raised < version3 || !v.def.Ephemeral || v.def.Overlap != job.OverlapAllow {
+	if v == nil || !v.def.Ephemeral || v.def.Overlap != job.OverlapAllow {
 		return v
 	}
 	alone := *v
@@ -506,7 +492,7 @@ func (r *reader) inForce(j *jobFacts) *version {
 // its current definition.
 func (r *reader) fulfilled(x *executionFacts) bool {
 	v := x.job.current()
-	if r.raised < version3 || x.outcome != execution.OutcomeSucceeded ||
+	if x.outcome != execution.OutcomeSucceeded ||
 		v == nil || !v.def.Ephemeral || x.version == nil || x.partial() {
 		return false
 	}
@@ -538,13 +524,8 @@ func (r *reader) written(e *orrerypb.Event) {
 	}
 	if e.GetKind() == store.EventJobPut {
 		v.def = withCompat(wire.ToJob(r.puts[jobVersion{j.uid, v.number}]), r.config)
-		v.namesRules = v.def.Rules != 0
-		if !v.namesRules && r.raised != 0 {
-			v.def.Rules = min(max(schedule.Rules(r.raised), firstRules), latestRules)
-		}
 	} else if former := j.current(); former != nil {
 		v.def = former.def
-		v.namesRules = former.namesRules
 		v.toggle = true
 		v.def.Disabled = e.GetKind() == store.EventJobDisabled
 	}
@@ -703,15 +684,14 @@ func (r *reader) closed(e *orrerypb.Event) {
 	r.open--
 	r.openIn[x.root]--
 	x.closed, x.reason = r.point, execution.Reason(e.GetReason())
-	x.handsOnItems = x.fansOut() && r.raised >= itemsGoOnFrom
-	x.sparesSkips = r.raised >= version7
+	x.handsOnItems = x.fansOut()
 	x.outcome = execution.Outcome(e.GetOutcome())
 	if e.GetKind() == store.EventSkipped {
 		x.outcome = execution.OutcomeSkipped
 		x.skippedBy = r.inForce(x.job)
 		x.others = x.job.open
 	}
-	x.dropped = r.raised >= version7 && x.outcome == execution.OutcomeCancelled &&
+	x.dropped = x.outcome == execution.OutcomeCancelled &&
 		len(x.attempts) == 0 && x.ofBackfill() && x.backfill.cancelled.happened()
 	if r.fulfilled(x) {
 		x.job.over = r.point
@@ -723,7 +703,7 @@ func (r *reader) closed(e *orrerypb.Event) {
 	}
 	x.taker = r.takerOf(x)
 	r.noteStandIn(x)
-	if (x.repairs != nil || x.formerEnds != nil) && r.raised >= fineWorkFrom {
+	if x.repairs != nil || x.formerEnds != nil {
 		r.repaired = append(r.repaired, x.root)
 	}
 	r.ended = x.work

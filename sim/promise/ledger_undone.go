@@ -62,7 +62,6 @@ type undone struct {
 	at     time.Duration
 	owed   bool
 	missed bool // no run has failed at it
-	former bool // from before owedFrom
 
 	member string // whose boot it is for; "": it is other work
 
@@ -95,8 +94,6 @@ func (u *undone) doneBy(x *executionFacts, cause execution.CauseKind) bool {
 		return false
 	case u.member != "":
 		return x.subject == "" && x.hasSucceededOn(u.member) && (!u.owed || x.day == u.day)
-	case u.former:
-		return !x.ofBackfill()
 	case x.covers(u.task), x.corrected() == u.task:
 		return true
 	case u.owed, x.subject != "", x.ownDate:
@@ -128,17 +125,10 @@ func (x *executionFacts) corrected() task {
 // trackWork notes what an execution that has just ended has done, or leaves undone.
 func (r *reader) trackWork(x *executionFacts, end *orrerypb.Event) {
 	b, ran := &x.job.backlog, x.outcome != execution.OutcomeSkipped && !x.dropped
-	left := &undone{task: x.task, x: x, at: r.at, owed: x.owed, missed: !isFailure(x.outcome), former: r.raised < owedFrom}
-	if left.former && ran {
-		b.undone = nil // only the latest run counted
-	}
-	if r.raised >= fineWorkFrom {
-		left.member = x.booted
-	}
-	if r.raised >= fineWorkFrom {
-		b.forgetUncertain(x, r.isAskedFor(x))
-		r.settleMembers(x)
-	}
+	left := &undone{task: x.task, x: x, at: r.at, owed: x.owed, missed: !isFailure(x.outcome)}
+	left.member = x.booted
+	b.forgetUncertain(x, r.isAskedFor(x))
+	r.settleMembers(x)
 	i := slices.IndexFunc(b.undone, func(u *undone) bool { return u.continuedBy(x) })
 	x.settled = false
 	switch {
@@ -149,7 +139,7 @@ func (r *reader) trackWork(x *executionFacts, end *orrerypb.Event) {
 		b.partial = true
 		b.remove(func(u *undone) bool { return !u.owed || u.day == schedule.Date(end.GetDate()) })
 	case x.outcome == execution.OutcomeSucceeded:
-		x.settled = !left.former && b.settle(x, execution.CauseKind(end.GetCause()))
+		x.settled = b.settle(x, execution.CauseKind(end.GetCause()))
 		left.leftOut = slices.ContainsFunc(x.lacking, r.isMissed)
 		if x.lacksMembers() || left.leftOut {
 			b.leave(left)
@@ -160,13 +150,13 @@ func (r *reader) trackWork(x *executionFacts, end *orrerypb.Event) {
 		b.undone = slices.Delete(b.undone, i, i+1)
 		b.leave(left)
 	case x.formerEnds != nil: // its first end was dealt with
-	case r.raised >= fineWorkFrom && r.mayRetryOtherWork(x):
+	case r.mayRetryOtherWork(x):
 		b.partial = true
 	case isFailure(x.outcome), x.missed.happened() && x.outcome == execution.OutcomeSkipped, r.wasDropped(x), x.dropsDueTime():
 		b.leave(left)
 	}
 	b.count(r.commit.Index)
-	x.leftDateOwed = r.raised >= fineWorkFrom && x.outcome == execution.OutcomeSucceeded && x.subject != "" && b.owes(x.day)
+	x.leftDateOwed = x.outcome == execution.OutcomeSucceeded && x.subject != "" && b.owes(x.day)
 	if ran && x.standsForDate() && x.reason != execution.ReasonOver && !x.leftDateOwed {
 		b.noteEnd(schedule.Date(end.GetDate()), x.outcome)
 	}
@@ -253,7 +243,6 @@ func (r *reader) wasDropped(x *executionFacts) bool {
 
 // isLetGo reports whether the reason for an early end says that nobody wants the work. No unknown reason does.
 func (r *reader) isLetGo(x *executionFacts) bool {
-	isFormer := r.raised < fineWorkFrom
 	switch x.reason {
 	case execution.ReasonRejected, execution.ReasonPaused, execution.ReasonDeleted:
 		return true
@@ -261,20 +250,17 @@ func (r *reader) isLetGo(x *executionFacts) bool {
 		withParent := x.cause == execution.CauseChain && x.closed.stamp == x.created.stamp // no user is that quick
 		begun := len(x.attempts) > 0 || withParent
 		if x.ofBackfill() {
-			return isFormer || !(begun || x.backfill.owesRest || x.isCutFromChain())
+			return !(begun || x.backfill.owesRest || x.isCutFromChain())
 		}
 		return !begun
 	case execution.ReasonOverlap, execution.ReasonQueueFull, execution.ReasonReplaced:
 		return !x.firm && !x.missed.happened() && len(x.attempts) == 0
 	case execution.ReasonDisabled:
-		return x.subject == "" && (!x.ownDate || isFormer) && !r.isDated(x.job)
+		return x.subject == "" && !x.ownDate && !r.isDated(x.job)
 	case execution.ReasonEarly, execution.ReasonOver:
 		return x.subject == "" || x.job.current().def.Ephemeral
 	}
-	return isFormer &&
-		!slices.Contains(
-			[]execution.Reason{execution.ReasonPiledUp, execution.ReasonUnmet, execution.ReasonUnapproved}, x.reason,
-		)
+	return false
 }
 
 // isCutFromChain reports whether an execution follows another job in a backfill that was cancelled.
@@ -287,7 +273,7 @@ func (x *executionFacts) isCutFromChain() bool {
 func (r *reader) noteSilentDrop(x *executionFacts) {
 	byPolicy := x.reason == execution.ReasonOverlap || x.reason == execution.ReasonQueueFull ||
 		(x.reason == execution.ReasonReplaced && !x.waiting.happened() && x.laterWaits == nil && !x.yieldsToBoot())
-	if r.raised < fineWorkFrom || !byPolicy || x.skippedBy == nil || x.missed.happened() || x.unknown {
+	if !byPolicy || x.skippedBy == nil || x.missed.happened() || x.unknown {
 		return
 	}
 	standsIn := func(y *executionFacts) bool {
@@ -311,9 +297,9 @@ func (r *reader) noteSilentDrop(x *executionFacts) {
 func (r *reader) trackGap(j *jobFacts, skip *orrerypb.Event) {
 	gap := &executionFacts{id: execution.ID(skip.GetExecution()), job: j}
 	if n := len(r.gaps); n > 0 && r.gaps[n-1].id == gap.id {
-		j.backlog.leave(&undone{x: gap, at: r.at, missed: true, former: r.raised < owedFrom})
+		j.backlog.leave(&undone{x: gap, at: r.at, missed: true})
 	}
-	if r.raised < owedFrom || j.current() == nil || j.current().def.Elsewhere() {
+	if j.current() == nil || j.current().def.Elsewhere() {
 		return
 	}
 	if !r.isDated(j) && !r.dateRead[j.current().def.Name] {

@@ -27,7 +27,7 @@ func (t *checker) checkLeftOut(run RunOnAll, lives []*workerLife, unsteady spans
 		return a.assigned.seq - b.assigned.seq
 	})
 	v, decided := first.version, decidedDuring(first.assigned.at, unsteady)
-	if v.def.MemberOf != "" || len(v.def.Triggers) > 0 || (t.Upgrade && decided.from <= t.raised(trackedFrom)) {
+	if v.def.MemberOf != "" || len(v.def.Triggers) > 0 {
 		return // it may be only for the members of a parent or of a file
 	}
 	t.checks++

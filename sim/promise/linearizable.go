@@ -228,50 +228,12 @@ func (c *clientOps) add(name string, op operation, out outcome) {
 	c.byJob[name] = append(c.byJob[name], o)
 }
 
-// asWritten returns a job that was read, without the rules that the cluster has given it, if they are the right ones.
-func (c *clientOps) asWritten(record *orrerypb.JobRecord) *orrerypb.Job {
-	read := record.GetJob()
-	if read.GetRules() == 0 && read.GetFormerRules() == 0 {
-		return read
-	}
-	v := c.versionOf(record)
-	if v == nil {
-		return read
-	}
-	written := proto.CloneOf(read)
-	if !v.namesRules && read.Rules == uint32(v.def.Rules) {
-		written.Rules = 0
-	}
-	if read.FormerRules == uint32(v.def.Former.Rules) && read.FormerUntil == int32(v.def.Former.Until) {
-		written.FormerRules = 0
-		written.FormerUntil = 0
-	}
-	return written
-}
-
-// versionOf returns the version that a client has read, or nil. The HTTP API shows no uid, so among the jobs that have
-// had the record's name, a record without a uid stands for the first whose version has the rules that were read.
-func (c *clientOps) versionOf(record *orrerypb.JobRecord) *version {
-	for _, j := range c.ledger().jobs {
-		v := j.version(record.GetVersion())
-		switch {
-		case v == nil:
-		case uint64(j.uid) == record.GetUid():
-			return v
-		case record.GetUid() == 0 && v.def.Name == record.GetJob().GetName() &&
-			uint32(v.def.Rules) == record.GetJob().GetRules():
-			return v
-		}
-	}
-	return nil
-}
-
 // addRead adds the result of reading a job.
 func (c *clientOps) addRead(name string, op operation, out outcome, jobs []*orrerypb.JobView) {
 	for _, view := range jobs {
 		out.register = register{
 			exists: true, uid: view.GetRecord().GetUid(), version: view.GetRecord().GetVersion(),
-			disabled: view.GetState().GetDisabled(), definition: c.definitions.number(c.asWritten(view.GetRecord())),
+			disabled: view.GetState().GetDisabled(), definition: c.definitions.number(view.GetRecord().GetJob()),
 		}
 	}
 	c.add(name, op, out)

@@ -254,6 +254,7 @@ func (m *model) propose(commands ...*orrerypb.Command) *orrerypb.Answer {
 		m.Effects = append(m.Effects, Effect{
 			Had: true, At: m.now, ID: n.GetId(), Execution: execution.ID(n.GetExecution()),
 			Kind: n.GetKind(), Own: n.GetWebhook() != nil,
+			Corrects: n.GetKind() == store.NotificationAfter && n.GetRecord().GetFormerOutcome() != 0,
 		})
 	}
 	for _, e := range events {
@@ -281,7 +282,7 @@ func (m *model) begin(e *orrerypb.Event) {
 	m.Processes = append(m.Processes, Process{
 		Member: e.GetMember(), Incarnation: 1, Attempt: id, Fence: fence, Job: j.Name, UID: job.UID(e.GetUid()),
 		Exclusive: j.Delivery == job.DeliveryExclusive, Started: m.now, Ended: -1,
-		Result: execution.Result{Started: m.clock()},
+		Date: schedule.Date(x[0].Execution.GetDate()), Result: execution.Result{Started: m.clock()},
 	})
 	m.after(p.takes, func() {
 		result := execution.Result{Succeeded: p.exit == 0, ExitCode: p.exit, Output: []byte(p.output)}
@@ -406,6 +407,14 @@ func (m *model) put(j job.Job) *orrerypb.Answer {
 	}})
 }
 
+// notifyEnds has the members' webhook hear of every end.
+func (m *model) notifyEnds() {
+	m.Config.Notify.After = job.NotifyEndsAll
+	settings := &orrerypb.SetClusterConfig{Config: wire.FromConfig(m.Config)}
+	request := &orrerypb.Request{Body: &orrerypb.Request_Config{Config: settings}}
+	m.ask(request, &orrerypb.Command_SetClusterConfig{SetClusterConfig: settings})
+}
+
 // with writes a job, and runs up to a time.
 func (m *model) with(j job.Job, until time.Duration) {
 	m.put(j)
@@ -451,9 +460,10 @@ func (m *model) pause(paused bool) {
 }
 
 func (m *model) run(name string) *orrerypb.Answer {
+	manual := &orrerypb.Manual{Job: name, Date: int32(schedule.DateOf(m.clock(), time.UTC))}
 	return m.ask(&orrerypb.Request{Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: name}}},
 		&orrerypb.Command_Trigger{
-			Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: name}}},
+			Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Manual{Manual: manual}},
 		})
 }
 

@@ -83,7 +83,7 @@ func (m *model) ran(e *orrerypb.Event) bool {
 	return m.ledger().processOf(id, fence) != nil
 }
 
-func whole(_ *model, _ *Process, a *attempt) bool { return a != nil && !a.lost.happened() }
+func whole(_ *model, _ *Process, a *attempt) bool { return a != nil && !a.firstLost.happened() }
 
 var mutants = map[string]mutant{
 	"a decision is dropped": event(

@@ -195,12 +195,7 @@ func matchesRequest(r *orrerypb.Request, command *orrerypb.Command) bool {
 	switch b := r.GetBody().(type) {
 	case *orrerypb.Request_PutJob:
 		put := command.GetPutJob()
-		sent := proto.CloneOf(b.PutJob.GetJob())
-		if sent.GetForDate() != 0 { // the leader adds the months that stay under the former rules
-			sent.FormerRules = put.GetJob().GetFormerRules()
-			sent.FormerUntil = put.GetJob().GetFormerUntil()
-		}
-		return put != nil && put.GetCheckVersion() == b.PutJob.GetCheckVersion() && proto.Equal(put.GetJob(), sent)
+		return put != nil && put.GetCheckVersion() == b.PutJob.GetCheckVersion() && proto.Equal(put.GetJob(), b.PutJob.GetJob())
 	case *orrerypb.Request_DeleteJob:
 		gone := command.GetDeleteJob()
 		return gone != nil && gone.GetName() == b.DeleteJob.GetName() &&
@@ -266,7 +261,7 @@ func matchesRequest(r *orrerypb.Request, command *orrerypb.Command) bool {
 	case *orrerypb.Request_Pause:
 		set := command.GetSetPaused()
 		return set != nil && set.GetPaused() == b.Pause.GetPaused() &&
-			(set.GetWrites() || set.GetForWrites()) == b.Pause.GetWrites()
+			set.GetWrites() == b.Pause.GetWrites()
 	case *orrerypb.Request_Config:
 		set := command.GetSetClusterConfig()
 		return set != nil && proto.Equal(set.GetConfig(), b.Config.GetConfig())

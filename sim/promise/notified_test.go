@@ -95,6 +95,7 @@ func TestAStartFromBeforeABreakMayBeGivenUp(t *testing.T) {
 func TestTheMonitorGetsEachEndInOrder(t *testing.T) {
 	monitored := func(change func(m *model, ends []Effect) []Effect) func(*model) {
 		return func(m *model) {
+			m.notifyEnds()
 			m.play(job.Job{Name: "beat", Schedule: "@every 10s", Executor: "shell"})
 			ends := slices.Clone(m.Effects)
 			for i := range ends {

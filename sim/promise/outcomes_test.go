@@ -11,6 +11,7 @@ import (
 // beaten is a run of a job that succeeds every ten seconds, with a falsified history.
 func beaten(change func(m *model)) func(*model) {
 	return func(m *model) {
+		m.notifyEnds()
 		m.play(job.Job{Name: "beat", Schedule: "@every 10s", Executor: "shell"})
 		change(m)
 	}

@@ -180,7 +180,7 @@ func (t *checker) checkRestoredWork() {
 		case j == nil || j.initial == nil || !t.covers(j.name):
 		case w.written[uid] >= b.Restore.Saved, j.versions[0].def.LatestOnly, j.versions[0].def.Elsewhere():
 			t.noteOnce("without the work since a snapshot of jobs that were edited since, run elsewhere or have latest_only")
-		case uint64(b.Restore.state.Meta.GetVersion()) >= fineWorkFrom:
+		default:
 			unchanged[uid] = j
 			t.checkDueSince(w, j, view.GetState().GetNextNs())
 		}

@@ -181,7 +181,7 @@ type inspection struct {
 func (r *reader) inspect(all []listing) {
 	for _, l := range all {
 		j := r.byUID[l.uid]
-		if r.raised >= owedFrom && j != nil && j.current() != nil && j.current().def.Name == l.name {
+		if j != nil && j.current() != nil && j.current().def.Name == l.name {
 			b := &j.backlog
 			r.inspections = append(r.inspections, inspection{r.point, l, j.current(), slices.Clone(b.undone), b.partial})
 		}
@@ -245,7 +245,7 @@ func (t *checker) checkListing(in inspection) {
 // mayOmit reports whether undone work needs no entry of its own: a run is taking care of it, or another entry shows it.
 func (in inspection) mayOmit(u *undone) bool {
 	switch {
-	case in.cut, u.former, u.forgotten, u.x.openAt(in.point):
+	case in.cut, u.forgotten, u.x.openAt(in.point):
 		return true
 	case !u.owed && (u.leftOut || u.outdated):
 		isOpen := func(x *executionFacts) bool { return x.openAt(in.point) }

@@ -228,19 +228,10 @@ func limitOf(v *version) int {
 	return v.def.MaxParallel
 }
 
-// firstRules and latestRules bound a job's rules number, which selects the semantics of a release. A job without a
-// number gets the version of the state that stored it, clamped to this range. Before latestRules, a lost attempt keeps
-// running, and does not count against "max_parallel" or "parallel".
-const firstRules, latestRules = 6, 8
-
-// hasEarlierRules reports whether this version of a job has the semantics of a release before 1.2.0, because such a
-// release stored it or its "rules" key says so.
-func (v *version) hasEarlierRules() bool { return v.def.Rules != 0 && v.def.Rules < latestRules }
-
 // limitsLost reports whether a version of a job limits its concurrent executions, and counts lost attempts against that
 // limit.
 func limitsLost(v *version) bool {
-	return limitOf(v) > 0 && (v.def.Overlap != job.OverlapAllow || !v.hasEarlierRules())
+	return limitOf(v) > 0
 }
 
 // everLimited reports whether any version of a job limits overlap.

@@ -19,8 +19,8 @@ type Comparison struct {
 	Until   time.Duration // how far it has come
 	Stopped bool          // before the end of the epoch
 
-	// Recalled has the executions that were open while it only followed the cluster: before an upgrade was complete,
-	// after a step of the time, or beside an unknown one. It has compared their values and items, and nothing else.
+	// Recalled has the executions that were open while it only followed the cluster: after a step of the time, or
+	// beside an unknown one. It has compared their values and items, and nothing else.
 	Recalled map[uint64]bool
 
 	// Unknown has the executions that continue work from before a restore. It has compared nothing of them.

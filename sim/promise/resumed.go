@@ -9,9 +9,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// resumedFrom is the version of Apply since which a loss is provisional until another attempt is assigned.
-const resumedFrom = 8
-
 // notificationCorrected stands for the notification of an end that differs from the one before.
 const notificationCorrected = "corrected"
 
@@ -145,7 +142,7 @@ func (x *executionFacts) firstPermitted() point {
 func (t *checker) checkReturn(x *executionFacts, a *attempt) {
 	p := t.ledger().processOf(a.id, a.fence)
 	if p == nil || a.cancelled || !a.lost.happened() || a.lostFor != execution.ReasonSilent ||
-		t.hasLied(a.member, t.End) || t.wasReplaced(a.member) || a.lost.at < t.raised(resumedFrom) {
+		t.hasLied(a.member, t.End) || t.wasReplaced(a.member) {
 		return
 	}
 	if p.Exclusive && p.Abandoned == 0 && !x.cancelled.happened() {

@@ -9,7 +9,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // retriesBounded checks each retry, and what follows each attempt.
@@ -139,39 +138,18 @@ func outcomeText(o execution.Outcome) string {
 // stallCheck checks the periods in which an execution had no attempt in progress.
 type stallCheck struct {
 	*checker
-	from    time.Duration // since when the state ends parts that wait for a member that does not return
-	servers spans         // when leaders may be late
+	servers spans // when leaders may be late
 }
 
 func (t *checker) stallCheck() stallCheck {
-	return stallCheck{t, t.raised(version6), t.excusedPeriods(t.hitsServer)}
-}
-
-// version6 of Apply has these changes: parts of an execution end if their member does not
-// return; attempts that never started are placed again; executions that can no longer start in
-// time are skipped.
-const version6 = 6
-
-// raised returns when the state had at least a version of Apply.
-func (h *History) raised(version uint64) time.Duration {
-	if h.Opening != nil && uint64(h.Opening.Meta.GetVersion()) >= version {
-		return h.start()
-	}
-	for i := range h.Commits {
-		for _, e := range h.Commits[i].Events {
-			if e.GetKind() == store.EventVersionRaised && e.GetVersion() >= version {
-				return h.Commits[i].At
-			}
-		}
-	}
-	return forever
+	return stallCheck{t, t.excusedPeriods(t.hitsServer)}
 }
 
 // check checks what follows an attempt. The promise timely does that for runs that may wait for resources or be held
 // between items.
 func (w stallCheck) check(x *executionFacts, a *attempt) {
 	over := a.over()
-	if !over.happened() || over.at < w.from || w.next(x, over) {
+	if !over.happened() || w.next(x, over) {
 		return
 	}
 	retry := x.version.def.Retry
@@ -242,15 +220,10 @@ func (w stallCheck) free(x *executionFacts, from, to time.Duration) bool {
 	})
 }
 
-// abandonedFrom is the first version of the state that does not retry an attempt with "on_lost: wait" when the
-// attempt's member is gone.
-const abandonedFrom = 9
-
 // mayRetry reports whether the job's retry and on_lost policies allow a retry of the given attempt, which has ended.
 func (t *checker) mayRetry(a *attempt) bool {
 	def := a.x.version.def
-	isAbandoned := def.OnLost == job.OnLostWait && a.lostFor == execution.ReasonShutdown &&
-		a.lost.at >= t.raised(abandonedFrom)
+	isAbandoned := def.OnLost == job.OnLostWait && a.lostFor == execution.ReasonShutdown
 	if a.outcome == execution.OutcomeLost && (def.OnLost == job.OnLostFail || isAbandoned) {
 		return false
 	}

@@ -58,13 +58,11 @@ func newTimetable(
 			RepeatBoth: def.DST.Repeat == schedule.RepeatBoth,
 		},
 		Days: oracle.Days{
-			Only:        oracle.Entries(def.Days.Only, dates),
-			Except:      oracle.Entries(def.Days.Except, dates),
-			Shift:       map[schedule.ForDate]int64{schedule.ForPrevious: -1, schedule.ForNext: 1}[def.ForDate],
-			Instead:     map[schedule.Instead]int64{schedule.InsteadPrevious: -1, schedule.InsteadNext: 1}[def.Days.Instead],
-			Rules:       int(def.Rules),
-			FormerRules: int(def.Former.Rules),
-			FormerUntil: int64(def.Former.Until) - unixDate,
+			Only:    oracle.Entries(def.Days.Only, dates),
+			Except:  oracle.Entries(def.Days.Except, dates),
+			Shift:   map[schedule.ForDate]int64{schedule.ForPrevious: -1, schedule.ForNext: 1}[def.ForDate],
+			Instead: map[schedule.Instead]int64{schedule.InsteadPrevious: -1, schedule.InsteadNext: 1}[def.Days.Instead],
+			Count:   oracle.Count(def.WorkingDays),
 		},
 		From:    unixNanos(def.StartsAt),
 		Until:   unixNanos(def.ExpiresAt),
@@ -101,7 +99,7 @@ func (l *ledger) timetableOf(v *version) (*timetable, error) {
 		until:    unixNanos(v.def.ExpiresAt),
 	}
 	if !v.def.Days.IsZero() || v.def.ForDate != schedule.ForSame {
-		key.days = fmt.Sprint(v.def.Days, v.def.ForDate, v.def.Rules, v.def.Former)
+		key.days = fmt.Sprint(v.def.Days, v.def.ForDate, v.def.WorkingDays)
 		key.calendars = v.calendars
 	}
 	if strings.Contains(key.schedule, "~") {

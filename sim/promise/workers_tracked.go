@@ -38,8 +38,6 @@ const (
 const Released = "released"
 
 const (
-	// trackedFrom is the version of the state that has brought the lives of workers.
-	trackedFrom = 8
 
 	// recordBeats is how many heartbeats a steady leader may take to record a change: one that the absence must last,
 	// one until its next tick, and two for an earlier proposal and this one.
@@ -148,7 +146,7 @@ func (c lifeCheck) checkDrains() {
 // checkPresence checks the record once a second while a leader is steady, up to the first violation.
 func (c lifeCheck) checkPresence(l Leadership) {
 	settles, before := recordBeats*c.Config.WithDefaults().HeartbeatEvery, len(c.found)
-	from := min(max(l.From, c.states[0].At, c.raised(trackedFrom)), c.End)
+	from := min(max(l.From, c.states[0].At), c.End)
 	for at := from + settles; at < c.leadershipEnd(l) && len(c.found) == before; at += time.Second {
 		record := c.stateAt(at).Record
 		change, ever := c.latestChange(l.Member, at)

@@ -27,7 +27,6 @@ func drawScenario(t *rapid.T) *Scenario {
 	s.Lasts = drawnLasts
 	s.Starts = time.Unix(0, rapid.Int64Range(0, 5_000_000_000_000_000_000).Draw(t, "starts")).UTC()
 	s.Zone = drawZone(t)
-	s.UpgradeFrom = rapid.SampledFrom([]string{"", "1.1.0"}).Draw(t, "release")
 	only := rapid.SliceOfNDistinct(rapid.SampledFrom(engines.words), 0, 2, rapid.ID).Draw(t, "engines")
 	if len(only) > 0 {
 		s.Engines = Engines{Only: only, Why: rapid.StringMatching(`([!-~][ -~]{0,50}[!-~])?`).Draw(t, "why")}
@@ -204,7 +203,7 @@ func drawJob(t *rapid.T) Job {
 		ResourceQueue: count("resource queue"),
 		LatestOnly:    rapid.Bool().Draw(t, "latest only"),
 		ReadsDate:     rapid.Bool().Draw(t, "reads date"),
-		Rules:         count("rules"),
+		WorkingDays:   rapid.SampledFrom([]WorkingDays{"", WorkingStarts, WeekdayStarts}).Draw(t, "working-days"),
 		Settles:       drawOptional(t),
 		Broker:        drawText(t, "typo:9092"),
 		Each: rapid.SampledFrom([]Each{

@@ -204,7 +204,7 @@ const (
 	Rejoin         Verb = "join"            // an agent that is not running starts
 	TransferLeader Verb = "transfer-leader" // the leader hands over to a follower
 	RollingRestart Verb = "rolling-restart" // the members restart one after the other, followers first
-	Upgrade        Verb = "upgrade"         // the agent restarts as this release; members start as the previous one
+	Upgrade        Verb = "upgrade"         // the agent stops, and another build of this release starts
 	Namesake       Verb = "namesake"        // another machine starts an agent under the member's name
 
 	// The members restart one after the other, followers first, with a new cluster secret.

@@ -70,7 +70,7 @@ type Job struct {
 	Params        []Param
 	Uses          []Pair // amounts of resources
 	ResourceQueue int
-	Rules         int // 0: the current ones
+	WorkingDays   WorkingDays // "": W counts the dates that the runs are for
 	PauseAfter    int
 	LatestOnly    bool
 	ReadsDate     bool          // its options name $ORRERY_DATE
@@ -187,6 +187,17 @@ var retryOns = vocabulary[RetryOn]{
 	kind:  "member for retries",
 	words: []RetryOn{RetryOnSame, RetryOnAny, RetryOnDifferent},
 }
+
+// WorkingDays says which days W counts if the runs are for other dates than those of their start.
+type WorkingDays string
+
+// The counts besides the usual one.
+const (
+	WorkingStarts WorkingDays = "starts"         // the days of the starts, if their dates are working days
+	WeekdayStarts WorkingDays = "weekday-starts" // the days of the starts, from Monday to Friday
+)
+
+var workingDays = vocabulary[WorkingDays]{kind: "count", words: []WorkingDays{WorkingStarts, WeekdayStarts}}
 
 // Compat selects the scheduler whose rules a job follows. A job defaults to the cluster's value, and the cluster to
 // CompatNone.

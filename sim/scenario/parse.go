@@ -64,7 +64,6 @@ var statements = []statement{
 	{"lasts", true, (*parser).lasts},
 	{"starts", true, (*parser).starts},
 	{"zone", true, (*parser).zone},
-	{"upgrade-from", true, (*parser).upgradeFrom},
 	{"engines", true, (*parser).engines},
 	{"set", true, (*parser).sets},
 	{"remote", false, (*parser).remote},
@@ -200,8 +199,6 @@ func parseStart(text string) (time.Time, error) {
 }
 
 func (p *parser) zone(l *line) { p.s.Zone = l.word("a time zone (such as Europe/Berlin)") }
-
-func (p *parser) upgradeFrom(l *line) { p.s.UpgradeFrom = l.word("a release (such as 1.1.0)") }
 
 func (p *parser) engines(l *line) {
 	p.s.Engines = Engines{

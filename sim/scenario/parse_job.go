@@ -269,7 +269,7 @@ var jobOptions = []option[Job]{
 	several("params", func(j *Job) *[]Param { return &j.Params }, readParams, showParams),
 	pairs("uses", parseAmount, func(j *Job) *[]Pair { return &j.Uses }),
 	number("resource-queue", "a number of due times", func(j *Job) *int { return &j.ResourceQueue }),
-	number("rules", "the number of a release's rules", func(j *Job) *int { return &j.Rules }),
+	choice("working-days", workingDays, func(j *Job) *WorkingDays { return &j.WorkingDays }),
 	bare("latest-only", func(j *Job) *bool { return &j.LatestOnly }),
 	bare("reads-date", func(j *Job) *bool { return &j.ReadsDate }),
 	number("pause-after", "a number of failures", func(j *Job) *int { return &j.PauseAfter }),

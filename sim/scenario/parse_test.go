@@ -112,7 +112,7 @@ func TestParseJobOptions(t *testing.T) {
 		"latest-only":                    {LatestOnly: true},
 		"reads-date":                     {ReadsDate: true},
 		"resource-queue 3":               {ResourceQueue: 3},
-		"rules 6":                        {Rules: 6},
+		"working-days starts":            {WorkingDays: WorkingStarts},
 		"pause-after 3":                  {PauseAfter: 3},
 		"watches /in/*.csv":              {Watches: "/in/*.csv"},
 		"settle 1m":                      {Settles: time.Minute},

@@ -69,9 +69,6 @@ func (s *Scenario) head() []row {
 	if s.Zone != defaultZone {
 		rows = append(rows, row{"zone", s.Zone})
 	}
-	if s.UpgradeFrom != "" {
-		rows = append(rows, row{"upgrade-from", s.UpgradeFrom})
-	}
 	if len(s.Engines.Only) > 0 {
 		rows = append(rows, s.Engines.row())
 	}

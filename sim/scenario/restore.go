@@ -36,13 +36,10 @@ func (k faultKind) readRestoreOption(l *line, f *Fault) {
 
 // restore fails if a fault needs a snapshot and cannot get one, or meets what the model cannot restore.
 func (c *checker) restore(f Fault) {
-	upgrades := func(other Fault) bool { return other.Verb == Upgrade || slices.Contains(other.Among, Upgrade) }
 	switch {
 	case !restores(f.Verb):
 	case !c.s.takes(StepSaveSnapshot):
 		c.failf(f.Line, "%s needs a snapshot; add a line such as: at 10s %s", f.Verb, StepSaveSnapshot)
-	case slices.ContainsFunc(c.s.Faults, upgrades):
-		c.failf(f.Line, "%s does not work with upgrade: the model restores only as this release does", f.Verb)
 	case f.Verb == Rebuild && len(c.s.Remotes) > 0:
 		c.failf(f.Line, "%s does not work with remote workers: the model cannot move them to a new cluster", f.Verb)
 	}

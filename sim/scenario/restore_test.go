@@ -42,7 +42,6 @@ func TestImpossibleRestoresAreRefused(t *testing.T) {
 		withSnapshot + "at 1m restore for 5s":                     `unexpected "for"`,
 		withSnapshot + "at 1m rebuild run-missed run-missed":      "each once",
 		withSnapshot + "at 1m swarm restore":                      "a swarm cannot include restore",
-		withSnapshot + "at 1m restore\nat 5s upgrade all":         "does not work with upgrade",
 		withSnapshot + "at 1m rebuild\nremote m4 tags site=paris": "does not work with remote workers",
 		withSnapshot + "at 1m release held nobody":                "there is no job",
 	} {

@@ -21,14 +21,6 @@ type Param struct {
 // Settle is how long a file must stay the same before it starts a job that watches it.
 const Settle = 2 * time.Second
 
-// NeedsUpgrade reports whether j has an option that previous releases do not support, other than compat.
-func (j Job) NeedsUpgrade() bool {
-	return j.ForDate != "" || j.FinishBy != "" || j.PauseAfter > 0 || j.Rules > 0 || j.HasTriggers() || j.Elsewhere ||
-		j.Each.Given() || j.Parallel.N > 0 || j.StopAfter > 0 || j.Lists.Name != "" ||
-		j.StopAfterPercent > 0 || j.MemberOf != "" || j.Approval.Required || len(j.AllSecrets()) > 0 ||
-		len(j.Days.Only)+len(j.Days.Except)+len(j.WaitsFor)+len(j.Params)+len(j.Results)+len(j.Uses) > 0
-}
-
 // HasTriggers reports whether files or messages start j.
 func (j Job) HasTriggers() bool { return j.Watches != "" || j.Listens != "" }
 

@@ -28,9 +28,6 @@ type Scenario struct {
 	Engines Engines
 	Sets    []string // the sets it belongs to, such as smoke
 
-	// The release that members start as if there is an upgrade, not validated here; "": the seed picks one.
-	UpgradeFrom string
-
 	Remotes []Remote
 	Tags    []Tag
 	Slots   []Slots

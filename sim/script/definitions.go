@@ -95,40 +95,26 @@ func writeNamed(verb scenario.StepVerb, d scenario.Definition, start time.Time) 
 	return &orrerypb.Request{Body: &orrerypb.Request_WriteNamed{WriteNamed: write}}
 }
 
-// Setup returns the requests that create the settings, definitions, tokens and jobs of s, in order. Those in newer need
-// the latest version of the state, so after an upgrade they must wait until it is raised. define converts a job, as
-// [Definition] does.
-func (b *Jobs) Setup(
-	s *scenario.Scenario, define func(name string, j scenario.Job) job.Job,
-) (plain, newer []*orrerypb.Request) {
-	plain = append(plain, Configure(Config(s)))
+// Setup returns the requests that create the settings, definitions, tokens and jobs of s, in order. define converts a
+// job, as [Definition] does.
+func (b *Jobs) Setup(s *scenario.Scenario, define func(name string, j scenario.Job) job.Job) []*orrerypb.Request {
+	all := []*orrerypb.Request{Configure(Config(s))}
 	for _, kind := range []scenario.DefinitionKind{
 		scenario.KindCalendar, scenario.KindPause, scenario.KindResource, scenario.KindScope,
 	} {
 		for _, d := range s.Definitions {
 			if d.Kind == kind {
-				newer = append(newer, writeNamed("", d, s.Starts))
+				all = append(all, writeNamed("", d, s.Starts))
 			}
 		}
 	}
 	for _, r := range s.Remotes {
-		newer = append(newer, createToken(r, s.Starts))
+		all = append(all, createToken(r, s.Starts))
 	}
-	isNewer := map[string]bool{}
 	for _, name := range b.Names {
-		j := b.Defs[name]
-		scoped := slices.ContainsFunc(s.Definitions, func(d scenario.Definition) bool {
-			return d.Kind == scenario.KindScope && d.Name == j.Scope
-		})
-		if j.NeedsUpgrade() || scoped || len(s.Remotes) > 0 ||
-			slices.ContainsFunc(j.Upstream(), func(n scenario.Need) bool { return isNewer[n.Job] }) {
-			newer = append(newer, Put(define(name, j)))
-			isNewer[name] = true
-		} else {
-			plain = append(plain, Put(define(name, j)))
-		}
+		all = append(all, Put(define(name, b.Defs[name])))
 	}
-	return plain, newer
+	return all
 }
 
 // checkDefinitions checks the definitions of s against the product's rules. It returns the settings of the

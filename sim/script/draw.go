@@ -266,8 +266,7 @@ type swarm struct {
 // drawSwarm includes each fault with a probability of one half, and at least one fault. One swarm in five has only
 // one to three faults, which last to the end: whether the cluster works during a fault shows only once it has settled.
 //
-// Upgrades must be listed: members then start as a previous release, which rejects newer features until
-// all are upgraded.
+// Upgrades must be listed: to the model they are only stops.
 func drawSwarm(chance *rand.Rand, among []scenario.Verb) swarm {
 	if len(among) == 0 {
 		among = slices.DeleteFunc(scenario.FaultVerbs(), func(v scenario.Verb) bool { return v == scenario.Upgrade })

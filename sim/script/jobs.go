@@ -110,7 +110,7 @@ func Definition(name string, j scenario.Job, start time.Time) job.Job {
 		PauseAfter:     j.PauseAfter,
 		LatestOnly:     j.LatestOnly,
 		ResourceQueue:  j.ResourceQueue,
-		Rules:          schedule.Rules(j.Rules),
+		WorkingDays:    schedule.WorkingDays(slices.Index(workingDays, j.WorkingDays)),
 		Each:           job.Each{Name: j.Each.Name, List: j.Each.Items, From: j.Each.From, Shards: j.Each.Shards},
 		Parallel:       job.Parallel(j.Parallel),
 		StopAfter:      j.StopAfter,
@@ -289,18 +289,14 @@ var (
 	}
 )
 
+// workingDays has the words of scenarios, by [schedule.WorkingDays].
+var workingDays = []scenario.WorkingDays{"", scenario.WorkingStarts, scenario.WeekdayStarts}
+
 // CheckJobs checks the jobs and definitions of the scenario against the product's rules for schedules, zones and
 // limits, which the parser does not know.
 func CheckJobs(s *scenario.Scenario) error {
 	if _, err := schedule.LoadZone(s.Zone); err != nil {
 		return fmt.Errorf("%s: zone: %w", s.Name, err)
-	}
-	for _, f := range s.Faults {
-		upgrades := f.Verb == scenario.Upgrade || slices.Contains(f.Among, scenario.Upgrade)
-		if upgrades && s.UsesCompat() {
-			return fmt.Errorf("%s:%d: with %s the members start as a previous release, which does not support compat",
-				s.Name, f.Line, f.Verb)
-		}
 	}
 	cfg, err := checkDefinitions(s)
 	if err != nil {
@@ -384,7 +380,7 @@ func JobLike(def job.Job, cfg job.ClusterConfig, starts time.Time) scenario.Job 
 		PauseAfter:    def.PauseAfter,
 		LatestOnly:    def.LatestOnly,
 		ResourceQueue: def.ResourceQueue,
-		Rules:         int(def.Rules),
+		WorkingDays:   workingDays[def.WorkingDays],
 		Elsewhere:     def.Elsewhere(),
 		Su:            def.ExecutorConfig["su"],
 		Parallel:      scenario.Parallel(def.Parallel),

@@ -13,7 +13,7 @@ import (
 
 var lengths = []time.Duration{300 * time.Millisecond, 1500 * time.Millisecond, 6 * time.Second, 20 * time.Second, time.Minute}
 
-// singleFaults can be added to any scenario. An upgrade cannot: it changes the release that members start as.
+// singleFaults can be added to any scenario. An upgrade is left out, because to the model it is only a stop.
 var singleFaults = slices.DeleteFunc(scenario.FaultVerbs(), func(v scenario.Verb) bool { return v == scenario.Upgrade })
 
 // drawFault draws one of the [singleFaults].

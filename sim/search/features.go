@@ -331,19 +331,19 @@ var features = []*topic{
 			{80, failingJob, "at <now>..<end> dismiss <job> every {20s|45s}"},
 		},
 	},
-	{ // The rules of earlier releases, and the keys that choose what they did.
-		name: "former rules", percent: 15, weight: 1,
+	{ // The keys that choose another meaning than the usual one.
+		name: "other meanings", percent: 15, weight: 1,
 		needs: []string{"resources"},
 		lines: []string{
 			"pause chains from {20s|<now>} until <later> {|jobs <any>} holds {due|due|all} {|missed skip|missed once}",
 		},
 		options: []template{
-			{50, localJob, "rules {6|6|7|8}"},
+			{50, timedJob, "working-days {starts|weekday-starts}"},
 			{60, having("uses"), "resource-queue {1|2|20}"},
 		},
 		steps: []template{
 			{40, anyJob, "at <now> put pause chains from 0s holds {due|all} // at <later> {resume|delete} pause chains"},
-			{40, anyJob, "at 5500ms put " + payroll + " rules 6 // at <later> put " + payroll},
+			{40, anyJob, "at 5500ms put " + payroll + " working-days weekday-starts // at <later> put " + payroll},
 		},
 	},
 	{

@@ -2,7 +2,6 @@ package search
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery/netsim"
@@ -62,8 +61,7 @@ func (w *workload) build(name string) (err error) {
 	for len(w.s.Faults) == 0 || w.half() {
 		w.s.Faults = append(w.s.Faults, w.drawFault())
 	}
-	// An upgrade and a restore must be able to finish.
-	needsAll := slices.Contains(w.topics.all, upgrades) || w.s.UsesRestores()
+	needsAll := w.s.UsesRestores() // a restore must be able to finish
 	if w.members.Servers >= 3 && !needsAll && w.percent(40) {
 		healed := w.s.Faults
 		w.healCore()

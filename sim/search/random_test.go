@@ -107,6 +107,7 @@ func TestRandomDrawsEveryFaultAndTopic(t *testing.T) {
 		verbs := append(scenario.FaultVerbs(),
 			scenario.DropLinks, scenario.Remove, scenario.Lie, scenario.Restore, scenario.Rebuild, scenario.Swarm,
 			scenario.Diverge, scenario.Clone, scenario.Drain)
+		verbs = slices.DeleteFunc(verbs, func(v scenario.Verb) bool { return v == scenario.Upgrade }) // it is only a stop
 		for _, f := range s.Faults {
 			for _, verb := range verbs {
 				has(string(verb), f.Verb == verb)

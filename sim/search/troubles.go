@@ -122,13 +122,12 @@ var troubles = []*topic{
 		},
 	},
 	{
-		name: "divergence", percent: 5, weight: 1, excludes: []string{"restores", "upgrades"},
+		name: "divergence", percent: 5, weight: 1, excludes: []string{"restores"},
 		faults: []template{{100, anyJob, "at <now> diverge {leader|follower}{| // at <soon> " + newLeader + "}"}},
 	},
-	upgrades,
 	{
 		name: "restores", weight: 2, needs: []string{"bookings", "triggers"},
-		excludes: []string{"upgrades", "remote workers"},
+		excludes: []string{"remote workers"},
 		roles:    []role{{"manual", []string{"takes 1s..4s", "params n=0"}}},
 		faults: []template{
 			{100, valuedJob, "about every 8s run <job> key r-* {|due <time 0s>} with n=*"},
@@ -136,11 +135,4 @@ var troubles = []*topic{
 			{60, valuedJob, "about every 40s {release|discard} held <job>"},
 		},
 	},
-}
-
-// upgrades end early, since the reference scheduler knows only this release.
-var upgrades = &topic{
-	name: "upgrades", weight: 1, excludes: []string{"dkron"},
-	lines:  []string{"{|upgrade-from 1.1.0}"},
-	faults: []template{{100, anyJob, "about every 8s upgrade any from 10s to 45s // at 50s upgrade all"}},
 }

@@ -380,7 +380,7 @@ type Parts struct {
 
 // requiredLines lists the first words of lines that cannot be removed: they define the run or what is checked.
 var requiredLines = []string{
-	"members", "lasts", "seeds", "starts", "zone", "upgrade-from", "set",
+	"members", "lasts", "seeds", "starts", "zone", "set",
 	"engines", "promise", "waive", "expect", "must-break",
 }
 

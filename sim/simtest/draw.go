@@ -171,7 +171,7 @@ func Keep(t *rapid.T, s *scenario.Scenario) *sim.Result {
 
 // DrawFault draws a fault that is possible in this cluster, as a line for Fault. It chooses among the
 // given verbs of the language (crash, partition, …). The default is all of [scenario.FaultVerbs] except
-// upgrade, which only works if the cluster's lines contain one. The fault ends by itself within 20s.
+// upgrade, which is only a stop here. The fault ends by itself within 20s.
 func (w *World) DrawFault(among ...string) string {
 	w.Helper()
 	w.requireCluster("DrawFault")

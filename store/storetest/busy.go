@@ -80,7 +80,7 @@ type busy struct {
 func (b *busy) apply(c *orrerypb.Command) {
 	c.AtNs = wire.Nanos(b.at)
 	answers, _ := b.state.Apply(b.state.Index()+1, 1, &orrerypb.Entry{
-		NeedsVersion: store.NeedsVersion(c),
+		NeedsVersion: store.FirstVersion,
 		Term:         1,
 		Commands:     []*orrerypb.Command{c},
 	})

@@ -1,7 +1,5 @@
 package actor
 
-import "github.com/orrery-scheduler/orrery/internal/placement"
-
 // SessionOpened is emitted by the leader when it gives a member a new session.
 type SessionOpened struct {
 	Member               string
@@ -18,16 +16,15 @@ type SessionClosed struct {
 type HandingOver struct{ Why string }
 
 // MemberReported is emitted by the leader for a member's first heartbeat, and when later ones report other resources,
-// users, features or problems than before. The maps must not be modified.
+// users or problems than before. The maps must not be modified.
 type MemberReported struct {
 	Member        string
 	Resources     map[string]int64
 	WatchProblems map[string]string // why the member cannot watch a trigger, by the name of the job
 	RunAs         string
-	OnlySu        string             // see [placement.Candidate]
-	NoParams      bool               // the member's release cannot run jobs with parameters
-	Missing       placement.Features // the features that the member's release lacks
-	Sick          bool               // the member's machine cannot finish its writes or start its jobs
+	OnlySu        string // see [placement.Candidate]
+	Outdated      bool   // the member's release is older than the state, so it gets no attempts
+	Sick          bool   // the member's machine cannot finish its writes or start its jobs
 }
 
 // Unwatched is emitted by the leader when it distributes the triggers on files and brokers among the members. It names

@@ -9,9 +9,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// FirstVersion is the version of Apply that an empty state has.
-const FirstVersion = 1
-
 // Start is the first message to every actor of a member. The host sends it once.
 type Start struct{}
 
@@ -25,7 +22,6 @@ type LeadershipGained struct {
 	LastAt    time.Time     // the latest stamp that earlier leaders have put on a command
 	ClockSet  uint64        // see ClockSet.Index
 	Config    job.ClusterConfig
-	Version   uint32          // current version of Apply
 	Newest    execution.ID    // the latest execution that was created; 0: none
 	LastFence execution.Fence // of the latest attempt, or the gap that a restore has left after that
 
@@ -42,9 +38,12 @@ type LeadershipGained struct {
 	// Tests lists the resources that test runs hold, and has no other field set. It is nil if they hold none.
 	Tests *orrerypb.StateMeta
 
-	// Report has the [store.State.DroppedWrites] for the command that raises the version, or is nil if there are none.
-	// It is a pointer because a slice would keep programs from comparing two messages with ==.
-	Report *orrerypb.RaiseVersion
+	// Converting says that the state is not there yet; see [store.LeadershipGained]. Only the Proposer and the Dispatcher
+	// get such a message.
+	Converting bool
+
+	// Converted is how long ago a conversion began that has just ended, or else 0. Due times have had to wait for it.
+	Converted time.Duration
 }
 
 // LeadershipLost makes the actors of a leader discard everything they know. From the Store.

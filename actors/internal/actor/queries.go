@@ -140,6 +140,5 @@ type JobRead struct {
 	Paused            bool
 	Config            job.ClusterConfig
 	Catalog           *store.Catalog
-	Version           uint32           // current version of Apply
 	Done              *orrerypb.Answer // the stored answer to ReadJob.Request, if that write has succeeded before
 }

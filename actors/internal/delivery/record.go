@@ -14,8 +14,8 @@ type batch struct {
 }
 
 // Record returns the command that records what has been settled, or nil if there is nothing to record. Call
-// [Queues.Recorded] before the next call. A state that cannot keep the receivers of a row only learns of finished rows.
-func (q *Queues) Record(withReceivers bool) *orrerypb.Drained {
+// [Queues.Recorded] before the next call.
+func (q *Queues) Record() *orrerypb.Drained {
 	q.recording, q.unrecorded = q.unrecorded, batch{}
 	command := &orrerypb.Drained{}
 	byReceiver := map[string]*orrerypb.Settled{}
@@ -25,7 +25,7 @@ func (q *Queues) Record(withReceivers bool) *orrerypb.Drained {
 		case d.row.isEvicted:
 		case len(d.row.open) == 0:
 			command.Notification = append(command.Notification, d.id())
-		case withReceivers:
+		default:
 			if byReceiver[id] == nil {
 				byReceiver[id] = &orrerypb.Settled{Receiver: id}
 				command.Settled = append(command.Settled, byReceiver[id])

@@ -10,17 +10,13 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
-// current is like harnessWithSessions, with a state of a version and members of this release.
-func current(t *testing.T, version uint32, j job.Job, members ...string) *harness {
+// harnessWithLineages is like harnessWithSessions, with members that report their lineage, and answer offers only when
+// told to.
+func harnessWithLineages(t *testing.T, j job.Job, members ...string) *harness {
 	k := newHarness(t, members...)
-	k.offers = true
-	k.lineage = map[string][]uint64{}
-	k.apply(&orrerypb.Command{
-		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: version}},
-	})
+	k.lineage, k.holdsOffers = map[string][]uint64{}, true
 	k.put(j)
 	k.lead()
 	for _, name := range members {
@@ -57,7 +53,7 @@ func (k *harness) answering(d time.Duration, names ...string) {
 }
 
 func TestAnAttemptIsSentOnceItsMemberHasAnswered(t *testing.T) {
-	k := current(t, store.Version, job.Job{}, "m1")
+	k := harnessWithLineages(t, job.Job{}, "m1")
 	k.trigger()
 	first := heardBy[*orrerypb.OfferAttempts](k, "m1")
 	if len(first) != 1 || len(k.runs("m1")) != 0 {
@@ -83,7 +79,7 @@ func TestAbsentMembersCostNoAttempt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, there := range []string{"m1", "m2", "m3"} {
-				k := current(t, store.Version, job, "m1", "m2", "m3")
+				k := harnessWithLineages(t, job, "m1", "m2", "m3")
 				id := k.trigger()
 				k.answering(1600*time.Millisecond, there)
 				k.wantSlot(id, 0, execution.StateRunning, 1, there)
@@ -97,7 +93,7 @@ func TestAbsentMembersCostNoAttempt(t *testing.T) {
 }
 
 func TestWithdrawalsInSeveralEntriesLoseNoMember(t *testing.T) {
-	k := current(t, store.Version, job.Job{Targets: placement.TargetsAll}, "m1", "m2", "m3")
+	k := harnessWithLineages(t, job.Job{Targets: placement.TargetsAll}, "m1", "m2", "m3")
 	id := k.trigger()
 	k.held = true
 	k.OnChance = func(what string) bool { return what == "dispatcher-batch-of-one" }
@@ -119,7 +115,7 @@ func TestWithdrawalsInSeveralEntriesLoseNoMember(t *testing.T) {
 }
 
 func TestAnAbsentMemberGetsWorkOnceItAnswers(t *testing.T) {
-	k := current(t, store.Version, job.Job{}, "m1")
+	k := harnessWithLineages(t, job.Job{}, "m1")
 	id := k.trigger()
 	k.answering(3 * time.Second)
 	if len(k.execution(id).GetSlots()) != 0 {
@@ -131,7 +127,7 @@ func TestAnAbsentMemberGetsWorkOnceItAnswers(t *testing.T) {
 
 func TestAMemberBehindASlowLinkGetsWork(t *testing.T) {
 	const roundTrip = 2500 * time.Millisecond
-	k := current(t, store.Version, job.Job{}, "m1")
+	k := harnessWithLineages(t, job.Job{}, "m1")
 	k.trigger()
 	for answered, end := 0, k.Uptime+3*roundTrip; k.Uptime < end; k.answering(50 * time.Millisecond) {
 		for offers := heardBy[*orrerypb.OfferAttempts](k, "m1"); answered < len(offers) &&
@@ -143,7 +139,7 @@ func TestAMemberBehindASlowLinkGetsWork(t *testing.T) {
 }
 
 func TestAStalledLeaderBlamesNoMember(t *testing.T) {
-	k := current(t, store.Version, job.Job{}, "m1")
+	k := harnessWithLineages(t, job.Job{}, "m1")
 	id := k.trigger()
 	k.Uptime += 2 * time.Second
 	k.answering(50 * time.Millisecond)
@@ -151,20 +147,5 @@ func TestAStalledLeaderBlamesNoMember(t *testing.T) {
 	k.wantSlot(id, 0, execution.StateRunning, 1, "m1")
 	if k.Probes[actors.ProbeOfferUnanswered] != 0 {
 		t.Error("m1 counted as absent")
-	}
-}
-
-func TestNoOffersWhereTheyCannotHelp(t *testing.T) {
-	older := current(t, store.Version, job.Job{}, "m1")
-	older.offers = false
-	older.beat("m1")
-	for name, k := range map[string]*harness{
-		"an older member": older,
-		"an older state":  current(t, 5, job.Job{}, "m1"),
-	} {
-		k.trigger()
-		if len(heardBy[*orrerypb.OfferAttempts](k, "m1")) != 0 || len(k.runs("m1")) != 1 {
-			t.Errorf("with %s, m1 was sent %v", name, k.said)
-		}
 	}
 }

@@ -13,10 +13,8 @@ import (
 )
 
 // runningOnM1 returns a harness whose only member runs an attempt.
-func runningOnM1(
-	t *testing.T, version uint32, j job.Job,
-) (*harness, execution.ID, *orrerypb.RunAttempt) {
-	k := current(t, version, j, "m1")
+func runningOnM1(t *testing.T, j job.Job) (*harness, execution.ID, *orrerypb.RunAttempt) {
+	k := harnessWithLineages(t, j, "m1")
 	id := k.trigger()
 	k.answering(100*time.Millisecond, "m1")
 	run := k.theRun("m1")
@@ -52,14 +50,14 @@ func (k *harness) cancels(id execution.ID, reason execution.Reason) {
 }
 
 func TestARebootEndsAttemptsAtOnce(t *testing.T) {
-	k, id, run := runningOnM1(t, store.Version, job.Job{OnLost: job.OnLostWait})
+	k, id, run := runningOnM1(t, job.Job{OnLost: job.OnLostWait})
 	k.comesAs([]uint64{1, 2})
 	k.disowns(run, 2)
 	k.wantLost(id, execution.ReasonRestarted)
 }
 
 func TestAnOrphanIsLostWhenItsLeaseHasRunOut(t *testing.T) {
-	k, id, run := runningOnM1(t, store.Version, job.Job{})
+	k, id, run := runningOnM1(t, job.Job{})
 	k.passing(10 * time.Second)
 	k.disowns(run, 2) // before its first heartbeat
 	k.comesAs([]uint64{2})
@@ -76,30 +74,28 @@ func TestAnOrphanIsLostWhenItsLeaseHasRunOut(t *testing.T) {
 }
 
 func TestAnOrphanThatWaitsNeedsAPerson(t *testing.T) {
-	for _, version := range []uint32{6, store.Version} {
-		k, id, run := runningOnM1(t, version, job.Job{OnLost: job.OnLostWait})
-		k.comesAs([]uint64{2})
-		k.passing(time.Minute, "m1")
-		k.depose()
-		k.open("m1")
-		k.passing(time.Minute, "m1")
-		grants := heardBy[*orrerypb.HeartbeatGranted](k, "m1")
-		if grants[len(grants)-1].GetFenceFloor() <= run.GetAttempt().GetFence() {
-			t.Error("the new machine must remember every fence while the orphan is open")
-		}
-		k.roster[0].Status = placement.MemberLeft
-		k.Give(actors.MemberChanged{Member: k.roster[0]})
-		k.passing(time.Minute)
-		k.wantLost(id, "")
-		k.cancels(id, execution.ReasonUser)
-		if x := k.execution(id); execution.Outcome(x.GetOutcome()) != execution.OutcomeCancelled {
-			t.Errorf("version %d: after the cancel it is %v", version, x)
-		}
+	k, id, run := runningOnM1(t, job.Job{OnLost: job.OnLostWait})
+	k.comesAs([]uint64{2})
+	k.passing(time.Minute, "m1")
+	k.depose()
+	k.open("m1")
+	k.passing(time.Minute, "m1")
+	grants := heardBy[*orrerypb.HeartbeatGranted](k, "m1")
+	if grants[len(grants)-1].GetFenceFloor() <= run.GetAttempt().GetFence() {
+		t.Error("the new machine must remember every fence while the orphan is open")
+	}
+	k.roster[0].Status = placement.MemberLeft
+	k.Give(actors.MemberChanged{Member: k.roster[0]})
+	k.passing(time.Minute)
+	k.wantLost(id, "")
+	k.cancels(id, execution.ReasonUser)
+	if x := k.execution(id); execution.Outcome(x.GetOutcome()) != execution.OutcomeCancelled {
+		t.Errorf("after the cancel it is %v", x)
 	}
 }
 
 func TestAnOrphanUsesNoSlotAndCanBeFound(t *testing.T) {
-	k, id, run := runningOnM1(t, store.Version, job.Job{OnLost: job.OnLostWait})
+	k, id, run := runningOnM1(t, job.Job{OnLost: job.OnLostWait})
 	k.comesAs([]uint64{2})
 	k.trigger()
 	k.trigger()
@@ -123,27 +119,17 @@ func (k *harness) deletes() {
 
 func TestAPersonRetriesWhatWaitedForADeletedMember(t *testing.T) {
 	job := job.Job{OnLost: job.OnLostWait, Retry: job.Retry{Max: 1}}
-	k, id, _ := runningOnM1(t, store.Version, job)
+	k, id, _ := runningOnM1(t, job)
 	k.deletes()
 	if got := execution.Outcome(k.execution(id).GetOutcome()); got != execution.OutcomeLost {
 		t.Errorf("the outcome is %q, want lost", got)
 	}
-
-	k, id, _ = runningOnM1(t, 8, job) // such a state would retry it
-	k.deletes()
-	k.wantLost(id, "")
 }
 
-func TestOnlyTheCurrentRulesKillForALimit(t *testing.T) {
-	for _, job := range []job.Job{
-		{MaxParallel: 5}, {Each: job.Each{Shards: 3}, Parallel: job.Parallel{N: 1}},
-	} {
-		for version, want := range map[uint32]bool{7: false, 8: true} {
-			if _, _, run := runningOnM1(t, version, job); run.GetRestartable() != want {
-				t.Errorf(
-					"max_parallel %d, stored at version %d: ends with the lease: %t", job.MaxParallel, version, !want,
-				)
-			}
+func TestAnAttemptThatCountsAgainstALimitEndsWithItsLease(t *testing.T) {
+	for _, job := range []job.Job{{MaxParallel: 5}, {Each: job.Each{Shards: 3}, Parallel: job.Parallel{N: 1}}} {
+		if _, _, run := runningOnM1(t, job); !run.GetRestartable() {
+			t.Errorf("with max_parallel %d, it outlives its lease", job.MaxParallel)
 		}
 	}
 }

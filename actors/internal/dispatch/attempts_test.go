@@ -1,6 +1,8 @@
 package dispatch_test
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -103,24 +105,20 @@ func TestAttemptStartedOfAPreviousIncarnationIsIgnored(t *testing.T) {
 	k.wantLost(id, execution.ReasonRestarted)
 }
 
-func TestARefusedAttemptIsLostImmediately(t *testing.T) {
+func TestARefusedAttemptIsWithdrawnImmediately(t *testing.T) {
 	k := harnessWithSessions(t, job.Job{Retry: job.Retry{Max: 1}}, "m1")
 	id := k.trigger()
 	r := k.theRun("m1")
-	refused := &orrerypb.AttemptRefused{
-		Term:        1,
-		Attempt:     r.GetAttempt(),
-		Member:      "m2",
-		Incarnation: 1,
-		Reason:      "refused",
+	for _, member := range []string{"m2", "m1"} { // it is not m2's to refuse
+		k.Give(&orrerypb.AttemptRefused{Term: 1, Attempt: r.GetAttempt(), Member: member, Incarnation: 1, Reason: "refused"})
+		k.settle()
+		isAssigned := slices.ContainsFunc(k.execution(id).GetSlots(), func(s *orrerypb.SlotRecord) bool {
+			return s.GetFence() == r.GetAttempt().GetFence() && execution.State(s.GetState()) == execution.StateRunning
+		})
+		if isAssigned != (member == "m2") {
+			t.Errorf("after a refusal by %s, the execution is %v", member, k.execution(id))
+		}
 	}
-	k.Give(refused)
-	k.settle()
-	k.wantLost(id, "") // it was not m2's to refuse
-	refused.Member = "m1"
-	k.Give(refused)
-	k.settle()
-	k.wantLost(id, execution.ReasonRefused)
 }
 
 // An attempt that certainly never started is placed again, and uses no retry.
@@ -282,6 +280,7 @@ func TestALateResultIsAttachedAndAcknowledged(t *testing.T) {
 	id := k.trigger()
 	r := k.theRun("m1")
 	k.passing(40 * time.Second)
+	k.repairs(&orrerypb.Repair{Execution: uint64(id), Done: true}) // so the loss is final
 	k.finishes("m1", r, execution.Result{Succeeded: true})
 	x := k.execution(id)
 	a := x.GetSlots()[0].GetAttempts()[0]
@@ -430,7 +429,11 @@ func TestStraysAreCancelledIfTheyCouldOverlap(t *testing.T) {
 		}, true},
 		"its version is forgotten": {
 			job.Job{},
-			func(k *harness, id execution.ID) { k.put(job.Job{DisplayName: "another"}) },
+			func(k *harness, id execution.ID) {
+				for i := range 30 { // more than are kept
+					k.put(job.Job{DisplayName: fmt.Sprint(i)})
+				}
+			},
 			true,
 		},
 	} {

@@ -319,11 +319,10 @@ func TestFutureStampsStepTheClock(t *testing.T) {
 	})
 	k.apply(&orrerypb.Command{AtNs: wire.Nanos(k.Wall.Add(time.Hour)), Body: setPaused(false)})
 	k.Give(actors.LeadershipGained{
-		Term:    1,
-		Wall:    k.Wall,
-		Boot:    k.Uptime,
-		LastAt:  wire.Time(k.state.Meta().GetLastAtNs()),
-		Version: store.Version,
+		Term:   1,
+		Wall:   k.Wall,
+		Boot:   k.Uptime,
+		LastAt: wire.Time(k.state.Meta().GetLastAtNs()),
 	})
 	k.settle()
 	for range 3 {

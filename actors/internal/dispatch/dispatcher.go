@@ -61,7 +61,7 @@ func (d *Dispatcher) assemble(lead *leadership.State) {
 	d.presence = duties.NewPresence(lead, d.members, d.clocks, d.attempts.Table)
 	d.watches = duties.NewWatches(lead, d.members, d.attempts.Eligibility)
 	d.bursts = duties.NewBursts(lead, d.members, d.attempts.Eligibility)
-	d.version = duties.NewVersion(lead, d.members, d.clocks)
+	d.version = duties.NewVersion(lead, d.members)
 	d.sessions, d.leases = sessions.New(lead, d.members, d.clocks, d.attempts, d.watches, d.sessionHistory)
 	d.takeover = takeover{}
 	d.ticker = ticker{n: d.ticker.n + 1} // a tick that is already in the mailbox becomes stale

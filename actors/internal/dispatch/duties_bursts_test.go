@@ -58,7 +58,7 @@ func (k *harness) dueAt(at time.Time) actors.FireDue {
 func harnessBeforeBurst(t *testing.T, members ...string) (*harness, time.Time) {
 	k := harnessWithSessions(t, job.Job{}, members...)
 	for _, name := range members {
-		k.member(name).Report.PreparesCalls, k.member(name).Report.DefaultSlots = true, true
+		k.member(name).Report.DefaultSlots = true
 	}
 	return k, k.Wall.Add(2 * time.Second).Truncate(time.Second)
 }
@@ -113,8 +113,7 @@ func TestMembersGetTheCallsThatWereForecast(t *testing.T) {
 }
 
 func TestAForecastLeavesOutWhatCannotConnect(t *testing.T) {
-	k, at := harnessBeforeBurst(t, "m1", "old")
-	k.member("old").Report.PreparesCalls = false
+	k, at := harnessBeforeBurst(t, "m1")
 	elsewhere := callOf("http://elsewhere.example")
 	elsewhere.Tags = map[string]string{"site": "none"}
 	k.putDue(2, "call", callOf("http://a.example"), at)
@@ -124,7 +123,7 @@ func TestAForecastLeavesOutWhatCannotConnect(t *testing.T) {
 	k.putDue(2, "command", job.Job{Executor: option.ExecutorShell}, at)
 	k.Give(actors.BurstAhead{Term: k.term, At: at})
 	k.passUntil(at.Add(-burstLead))
-	if got := fmt.Sprint(k.expected("m1"), k.expected("old")); got != "map[http://a.example:1] map[]" {
+	if got := fmt.Sprint(k.expected("m1")); got != "map[http://a.example:2]" {
 		t.Errorf("they expect %s", got)
 	}
 }

@@ -62,8 +62,6 @@ func (d *Dispatcher) happened(m actor.Happened) {
 			d.attempts.Edits.JobEdited(e.GetJob(), job.UID(e.GetUid()))
 		case store.EventConfigSet:
 			d.attempts.Edits.ReadConfig()
-		case store.EventVersionRaised:
-			d.lead.Version = uint32(e.GetVersion())
 		}
 	}
 }
@@ -170,10 +168,7 @@ func (d *Dispatcher) proposed(outcome actor.Proposed) {
 	case duties.PresenceProposal:
 		d.presence.Proposed(p, outcome)
 	case duties.RaiseProposal:
-		applied := d.version.Proposed(outcome)
-		if applied {
-			d.advanceTakeover()
-		}
+		d.version.Proposed(outcome)
 	default:
 		actor.Unexpected(actor.DispatcherName, p)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
-	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -46,7 +46,7 @@ type harness struct {
 	runAs        map[string]string           // by member
 	machine      map[string]string           // boot ids, by member
 	lineage      map[string][]uint64         // by member
-	offers       bool                        // members say that they answer them
+	holdsOffers  bool                        // the test answers offers; otherwise the members do at once
 	defaultSlots bool                        // the members have not been given a number of slots
 
 	lagging    []string // members that say so
@@ -110,7 +110,10 @@ func newHarness(t testing.TB, members ...string) *harness {
 // route carries what the Dispatcher sends. Answers of local actors come after the
 // Receive in which they were asked for.
 func (k *harness) route(s actortest.Message) {
+	_, isOffer := s.Msg.(*orrerypb.OfferAttempts)
 	switch {
+	case isOffer && !k.holdsOffers:
+		k.Sent = append(k.Sent, s)
 	case s.To.Member != "":
 		k.said = append(k.said, s)
 	case s.To.Actor == actors.ExecutorName ||
@@ -138,6 +141,8 @@ func (k *harness) settle() {
 
 func (k *harness) answer(s actortest.Message) {
 	switch m := s.Msg.(type) {
+	case *orrerypb.OfferAttempts:
+		k.Give(&orrerypb.OfferAccepted{Term: m.Term, Session: m.Session, Member: s.To.Member, SentNs: m.SentNs})
 	case actors.RosterWanted:
 		k.Give(actors.RosterRead{Members: slices.Clone(k.roster), Led: k.led})
 	case actors.SetClock:
@@ -242,7 +247,6 @@ func (k *harness) lead() {
 		Wall:    k.Wall,
 		Boot:    k.Uptime,
 		Config:  k.state.Config(),
-		Version: k.state.Meta().GetVersion(),
 		Silence: k.state.Silence(k.Wall),
 	}
 	gained.Lined, gained.Watches = k.state.Pending()
@@ -272,24 +276,21 @@ func (k *harness) listed(name string) *actors.Member {
 func (k *harness) heartbeat(name string) *orrerypb.Heartbeat {
 	k.seqs[name]++
 	h := &orrerypb.Heartbeat{
-		Member:      name,
-		Incarnation: k.incarnationOf(name),
-		Term:        k.term,
-		Session:     k.session[name],
-		Seq:         k.seqs[name],
-		SentNs:      int64(k.Uptime) - 5,
-		WallNs:      wire.Nanos(k.Wall),
-		Slots:       2,
-		Boot:        k.machine[name],
-		KnowsParams: true,
-		KnowsItems:  true,
-		Features:    uint64(placement.FeaturesOf(placement.ThisRelease)),
-		Resources:   k.has[name],
-		RunAs:       k.runAs[name],
+		Member:       name,
+		Incarnation:  k.incarnationOf(name),
+		Term:         k.term,
+		Session:      k.session[name],
+		Seq:          k.seqs[name],
+		SentNs:       int64(k.Uptime) - 5,
+		WallNs:       wire.Nanos(k.Wall),
+		Slots:        2,
+		Boot:         k.machine[name],
+		ApplyVersion: store.Version,
+		Resources:    k.has[name],
+		RunAs:        k.runAs[name],
 	}
 	h.Inventory = h.GetSession() == 0
 	h.Lineage = k.lineage[name]
-	h.AcceptsOffers = k.offers
 	h.NoPods = slices.Contains(k.noPods, name)
 	h.DenseCalls = k.defaultSlots
 	h.Lags, h.Admission = slices.Contains(k.lagging, name), k.listed(name).Remote.Admission
@@ -437,6 +438,7 @@ func harnessWithSessions(t *testing.T, j job.Job, members ...string) *harness {
 
 // schedulerAt returns the world of a Scheduler that has begun to lead at a time.
 func (k *harness) schedulerAt(now time.Time) *actortest.Env {
+	k.apply(&orrerypb.Command{Body: &orrerypb.Command_MoveDue{MoveDue: &orrerypb.MoveDue{Zones: schedule.ZoneRelease()}}})
 	env := actortest.NewEnv(k.Name, actors.Knobs)
 	env.Wall = now
 	env.Actor = actors.NewScheduler(env)

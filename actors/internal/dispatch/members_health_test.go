@@ -8,21 +8,12 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // harnessWithRefusals is a harness with the one member m1, and a state that places refused attempts again.
 func harnessWithRefusals(t *testing.T) *harness {
 	k := harnessWithSessions(t, job.Job{}, "m1")
-	k.raiseToLatest()
 	return k
-}
-
-func (k *harness) raiseToLatest() {
-	k.apply(&orrerypb.Command{
-		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
-	})
-	k.settle()
 }
 
 // beatSick is a heartbeat of a member that cannot start attempts.

@@ -12,12 +12,10 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // crossing lets a second pass for each letter of the members' patterns, which are equally long. A letter says what
-// happens on the link: '.' nothing, 'H' the heartbeat is lost, 'G' the previous grant was lost, 'S' it was slow,
-// 'o' it was lost by a member of an older release.
+// happens on the link: '.' nothing, 'H' the heartbeat is lost, 'G' the previous grant was lost, 'S' it was slow.
 func (k *harness) crossing(patterns map[string]string) {
 	names := slices.Sorted(maps.Keys(patterns))
 	for i := range patterns[names[0]] {
@@ -35,9 +33,6 @@ func (k *harness) crossing(patterns map[string]string) {
 				h.GrantedNs -= int64(time.Second)
 			case 'S':
 				h.RoundTripNs++
-			case 'o':
-				h.GrantedNs = h.GetGrantedNs() - int64(time.Second)
-				h.RoundTripNs = 0
 			}
 			k.Give(h)
 			k.settle()
@@ -63,7 +58,6 @@ func TestAMemberBehindAPoorLinkGetsWorkLast(t *testing.T) {
 		"one outage":         {m1: ".HHHHHHHH.."},
 		"rare losses":        {m1: strings.Repeat("G......", 10)},
 		"a full recovery":    {m1: strings.Repeat("S", 50) + strings.Repeat(".", maxLinkScore)},
-		"an older release":   {m1: "oooooooo."},
 		"all links are bad":  {m1: "SSSSS", m2: "SSSSS"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -87,7 +81,7 @@ func TestAMemberBehindAPoorLinkGetsWorkLast(t *testing.T) {
 }
 
 func TestNobodyWaitsForAMemberBehindAPoorLink(t *testing.T) {
-	k := current(t, store.Version, job.Job{Targets: placement.TargetsAll}, "m1", "m2")
+	k := harnessWithLineages(t, job.Job{Targets: placement.TargetsAll}, "m1", "m2")
 	k.crossing(map[string]string{"m1": "SSSS", "m2": "...."})
 	k.trigger()
 	k.answering(100*time.Millisecond, "m2")
@@ -110,7 +104,6 @@ func TestALeaderWithPoorLinksHandsOver(t *testing.T) {
 		"the worker's is good": {poor, poor, good, false},
 		"a server's is good":   {poor, good, poor, false},
 		"a server is silent":   {poor, silent, poor, false},
-		"older servers":        {"oooooooooo", "oooooooooo", poor, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			k, _ := serversHarness(t)

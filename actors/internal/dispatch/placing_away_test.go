@@ -56,7 +56,6 @@ func TestALeaderThatWasFrozenLeavesNoMemberOut(t *testing.T) {
 
 func TestAMemberThatIsBackInTimeJoinsARunOnAll(t *testing.T) {
 	k := harnessWithSessions(t, job.Job{Targets: placement.TargetsAll}, "m1", "m2", "m3")
-	k.raiseToLatest()
 	k.passing(5*time.Second, "m1")
 	id := k.trigger()
 	k.wantSlot(id, 0, execution.StateRunning, 1, "m1")

@@ -234,18 +234,6 @@ func TestATickDoesNotGiveAwayWhatAnItemInDoubtMayHold(t *testing.T) {
 	}
 }
 
-func TestAnOlderMemberGetsNoItems(t *testing.T) {
-	k := resourceHarness(t, nil, "m1", "m2")
-	k.downgrade("m1")
-	k.put(allAtOnce(4))
-	k.trigger()
-	for _, r := range k.wantSent("job 0/4", "job 1/4") {
-		if r.member != "m2" {
-			t.Errorf("item %d runs on %s", r.Index, r.member)
-		}
-	}
-}
-
 func TestARollPassesOverAnAbsentMember(t *testing.T) {
 	k := resourceHarness(t, nil, "m1", "m2", "m3")
 	k.put(job.Job{Targets: placement.TargetsAll, Parallel: job.Parallel{N: 1}})

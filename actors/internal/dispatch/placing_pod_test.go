@@ -28,11 +28,10 @@ func TestPodsLeaveRoomForCommands(t *testing.T) {
 	}
 }
 
-// The state of the harness is older than the built-in executor.
 func TestAPluginNamedKubernetesTakesASlot(t *testing.T) {
 	k := harnessWithSessions(t, job.Job{}, "m1")
 	at := k.Wall.Add(time.Second).Truncate(time.Second)
-	k.putDue(5, "plugin", job.Job{Executor: option.ExecutorKubernetes}, at)
+	k.putDue(5, "plugin", job.Job{Executor: option.PluginKubernetes}, at)
 	k.passUntil(at)
 	k.Give(k.dueAt(at))
 	k.settle()

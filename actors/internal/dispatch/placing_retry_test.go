@@ -104,8 +104,9 @@ func TestARetryWaitsForItsTurnOnAFullMember(t *testing.T) {
 	k := harnessWithSessions(t, job.Job{Targets: placement.TargetsAll, Retry: job.Retry{Max: 1}}, "m1")
 	id := k.trigger()
 	k.finishes("m1", k.theRun("m1"), execution.Result{ExitCode: 1, Reason: execution.ReasonExit})
+	k.put(job.Job{Name: "other", Targets: placement.TargetsAll})
 	for range 4 {
-		k.trigger()
+		k.triggerJob("other")
 	}
 	k.elapsed(id, 0, 1)
 	k.passing(time.Second, "m1")

@@ -9,7 +9,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
-	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -45,25 +44,6 @@ func TestOnlyMembersWithTheScopesUserGetItsJobs(t *testing.T) {
 	k.Give(actors.BackoffElapsed{Term: k.term, Execution: id, N: 1})
 	k.passing(time.Second, "m1", "m2")
 	k.wantSlot(id, 0, execution.StateRunning, 2, "m2")
-}
-
-// It would ignore the confinement, so an attempt that waits there for a slot is taken back.
-func TestAnOlderMemberIsNotSentAnAttemptOfANewScope(t *testing.T) {
-	k := harnessWithSessions(t, job.Job{Metadata: inShop, Targets: placement.TargetsAll}, "m1")
-	k.trigger()
-	first := k.theRun("m1")
-	k.trigger()
-	k.trigger() // beyond its two slots
-	older := k.heartbeat("m1")
-	older.KnowsParams = false
-	older.Features = 0
-	k.Give(older)
-	k.defineShop(access.AnyUser)
-	k.forget()
-	k.finishes("m1", first, execution.Result{Succeeded: true})
-	if len(k.runs("m1")) > 0 || len(heardBy[*orrerypb.CancelAttempt](k, "m1")) == 0 {
-		t.Errorf("it was sent %v", k.runs("m1"))
-	}
 }
 
 func TestWatchesFollowTheUserOfTheirScope(t *testing.T) {

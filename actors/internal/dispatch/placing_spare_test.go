@@ -15,7 +15,6 @@ import (
 // harnessWithHangingJob returns a member with two slots, which "job" holds while some more of its executions wait.
 func harnessWithHangingJob(t *testing.T, hanging job.Job, waiting int, defaultSlots bool) *harness {
 	k := harnessWithSessions(t, hanging, "m1")
-	k.raiseToLatest()
 	k.defaultSlots = defaultSlots
 	k.beat("m1")
 	for range 2 + waiting {
@@ -66,7 +65,6 @@ func TestASweepFindsARunBehindThoseOfAHangingJob(t *testing.T) {
 
 func TestAHostThatHangsKeepsNoCommandOut(t *testing.T) {
 	k := harnessWithSessions(t, job.Job{}, "m1")
-	k.raiseToLatest()
 	k.defaultSlots = true
 	k.beat("m1")
 	call := func(name, url string) execution.ID {
@@ -85,7 +83,6 @@ func TestAHostThatHangsKeepsNoCommandOut(t *testing.T) {
 
 func TestTheValueOfAParameterDecidesWhichHostIsCalled(t *testing.T) {
 	k := harnessWithSessions(t, job.Job{}, "m1")
-	k.raiseToLatest()
 	k.defaultSlots = true
 	k.beat("m1")
 	n := 0

@@ -237,8 +237,9 @@ func TestARetryWaitsForCapacityAndIsPlacedOnce(t *testing.T) {
 	id := k.trigger()
 	k.finishes("m1", k.theRun("m1"), execution.Result{Reason: execution.ReasonExit, ExitCode: 1})
 	k.forget()
-	k.trigger()
-	k.trigger()
+	k.put(job.Job{Name: "other"})
+	k.triggerJob("other")
+	k.triggerJob("other")
 	runs := k.runs("m1")
 	k.elapsed(id, 0, 1)
 	k.elapsed(id, 0, 1) // the Scheduler says it again
@@ -390,17 +391,4 @@ func TestAMissedDueTimeWaitsForAMemberForItsWindow(t *testing.T) {
 		x.GetReason() != string(execution.ReasonUnplaced) {
 		t.Errorf("after its window it is %v, want skipped", x)
 	}
-}
-
-func TestUnplacedReportsWaitForTheVersion(t *testing.T) {
-	k := harnessWithSessions(t, job.Job{Tags: map[string]string{"role": "web"}}, "m1")
-	id := k.trigger()
-	k.forget()
-	k.passing(30*time.Second, "m1")
-	if len(k.decided) != 0 {
-		t.Errorf("the log was given %v", k.decided)
-	}
-	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: 3}}})
-	k.passing(2*time.Second, "m1")
-	k.wantUnplaced(id, execution.CauseManual, true)
 }

@@ -64,3 +64,12 @@ func TestAHoldOutlastsALeaderAndExpiresWithoutRenewal(t *testing.T) {
 		t.Errorf("a late renewal got %q", got)
 	}
 }
+
+func (k *harness) decidedAssigns() (all []*orrerypb.Assign) {
+	for _, c := range k.decided {
+		if c.GetAssign() != nil {
+			all = append(all, c.GetAssign())
+		}
+	}
+	return all
+}

@@ -7,18 +7,16 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
-	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 func podJob(name string) job.Job {
 	return job.Job{
-		Name: name, Rules: schedule.CurrentRules, Executor: option.ExecutorKubernetes, ExecutorConfig: map[string]string{"image": "a"},
+		Name: name, Executor: option.ExecutorKubernetes, ExecutorConfig: map[string]string{"image": "a"},
 	}
 }
 
 func harnessForPods(t *testing.T, j job.Job) *harness {
 	k := harnessWithSessions(t, job.Job{}, "m1", "m2")
-	k.raiseToLatest()
 	k.put(j)
 	return k
 }

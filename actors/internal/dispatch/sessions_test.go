@@ -255,7 +255,7 @@ func TestOnlyRestartableAttemptsAreLeased(t *testing.T) {
 		"the next execution may begin": {
 			job.Job{Overlap: job.OverlapSkip, OnLost: job.OnLostFail}, true, true,
 		},
-		"max_parallel lets the next begin": {job.Job{MaxParallel: 1, Rules: 8}, true, true},
+		"max_parallel lets the next begin": {job.Job{MaxParallel: 1}, true, true},
 		"the job waits for its member": {
 			job.Job{Overlap: job.OverlapSkip, Retry: retry, OnLost: job.OnLostWait}, true, false,
 		},
@@ -613,17 +613,18 @@ func TestChangedSettingsCountFromTheNextGrant(t *testing.T) {
 }
 
 func TestTheVersionOfApplyIsRaisedWhenEveryServerOffersIt(t *testing.T) {
+	const now = store.Version
 	for name, tt := range map[string]struct {
 		offers map[string]uint32 // 0: never heard; of s9, never seen
 		want   uint32            // 0: it is not raised
 	}{
-		"all offer it":          {map[string]uint32{"s2": 3, "s3": 3}, 3},
-		"the least offered":     {map[string]uint32{"s2": 3, "s3": 2}, 2},
-		"one does not offer it": {map[string]uint32{"s2": 3, "s3": 1}, 0},
-		"one was not heard":     {map[string]uint32{"s2": 3, "s3": 0}, 0},
-		"one was never seen":    {map[string]uint32{"s2": 3, "s9": 0}, 0},
-		"agents have no say":    {map[string]uint32{"s2": 3, "m1": 1}, 3},
-		"agents do not count":   {map[string]uint32{"m1": 3}, 0},
+		"all offer it":          {map[string]uint32{"s2": now + 2, "s3": now + 2}, now + 2},
+		"the least offered":     {map[string]uint32{"s2": now + 2, "s3": now + 1}, now + 1},
+		"one does not offer it": {map[string]uint32{"s2": now + 2, "s3": now}, now},
+		"one was not heard":     {map[string]uint32{"s2": now + 2, "s3": 0}, 0},
+		"one was never seen":    {map[string]uint32{"s2": now + 2, "s9": 0}, 0},
+		"agents have no say":    {map[string]uint32{"s2": now + 2, "m1": now}, now + 2},
+		"agents do not count":   {map[string]uint32{"m1": now + 2}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := newHarness(t)

@@ -35,7 +35,6 @@ func (d *Dispatcher) beginTakeover(m actor.LeadershipGained) {
 	d.lead.Begin(m)
 	d.clocks.Begin(m)
 	d.succession.Begin()
-	d.version.Begin(m.Report.GetDropped())
 	d.placing.Holds.Begin(m.Holds)
 	d.placing.Tracker.Created(m.Newest)
 	for _, h := range m.Tests.GetTestHolds() {
@@ -47,7 +46,9 @@ func (d *Dispatcher) beginTakeover(m actor.LeadershipGained) {
 	d.takeover.hasLined = m.Lined
 
 	d.lead.Env.Send(actor.Address{Actor: actor.RosterName}, actor.RosterWanted{ReplyTo: actor.DispatcherName})
-	d.readOpen(0)
+	if !m.Converting {
+		d.readOpen(0)
+	}
 	d.ticker.arm(d.lead)
 	d.takeover.stopTimer = d.lead.Env.After(d.lead.Beats(1), collected{d.lead.Term})
 }
@@ -103,12 +104,10 @@ func (d *Dispatcher) advanceTakeover() {
 	d.placing.Backlog.SweepAll()
 }
 
-// findTime tries to compute the cluster's time from the members' clocks. A new cluster raises its version first.
-// Without the time, no request is accepted and nothing fires, so nothing is ever applied under the rules of an empty
-// state.
+// findTime tries to compute the cluster's time from the members' clocks. Without the time, no request is accepted and
+// nothing is proposed. So a leader that converts never finds it, and only renews leases.
 func (d *Dispatcher) findTime() {
-	raising := d.version.RaiseEmptyState()
-	if !raising {
+	if !d.lead.Converting {
 		d.clocks.Find()
 	}
 }

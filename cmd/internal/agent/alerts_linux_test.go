@@ -15,7 +15,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/trust"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // prometheus evaluates the alerts of deploy/monitoring on the agents' metrics.
@@ -197,28 +196,6 @@ func TestProblemsFireAlerts_long(t *testing.T) {
 	})
 	p.fires("OrreryClockWrong", "OrreryCertificateEnds")
 	m1.says("/v1/status", "the clock of m4 is", "member m4 needs a new certificate")
-}
-
-// A server of a too old release would stop at the raised state version and remain a dead voter.
-func TestOutdatedServerGetsNoVote_long(t *testing.T) {
-	longtest.Only(t)
-	t.Parallel()
-	cfgs := trio(t)
-	cfgs[0].BootstrapExpect, cfgs[1].BootstrapExpect = 1, 0
-	first := start(t, cfgs[0])
-	first.until("raised state", func() bool { return strings.Contains(first.log.String(), "state upgraded") })
-	older := newObserver()
-	older.version = store.Version - 1
-	second := begin(t, agent.Options{Config: cfgs[1], Simulation: older})
-	second.opens()
-	first.says("/v1/status", "server m2 runs a release that is too old", `"well":false`)
-	peers := first.must("GET", "/v1/raft/peers", nil)
-	if strings.Contains(peers, "m2") || second.metric("orrery_voting") != 0 {
-		t.Errorf("it was admitted: %s", peers)
-	}
-	second.stopCleanly()
-	second = startLeaderless(t, cfgs[1])
-	second.until("its vote after the upgrade", func() bool { return second.metric("orrery_voting") == 1 })
 }
 
 // A single server survives the loss of its data-dir if a snapshot is saved before the restart.

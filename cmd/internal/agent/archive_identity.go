@@ -11,7 +11,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/clusterid"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -101,7 +100,7 @@ func (m *clusterMember) checkArchive(ctx context.Context) error {
 	if err := m.compareArchive(ctx, guard, location); err != nil {
 		m.log.Debug("the archive is not compared with the state yet", "error", err) // a write of rows would report it
 	}
-	if location.Identity == nil && feature.Has(status.GetVersion(), feature.ArchiveID) {
+	if location.Identity == nil {
 		return m.adoptArchive(ctx, guard, location, shown)
 	}
 	if today := time.Now().Truncate(24 * time.Hour); !today.Equal(m.storage.renewed) {

@@ -6,7 +6,6 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -42,9 +41,6 @@ func (m *clusterMember) compareArchive(ctx context.Context, g *archive.Guard, at
 	}
 	askStatus := func() (*orrerypb.Response, error) {
 		return m.ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}})
-	}
-	if status, err := askStatus(); err != nil || !feature.Has(status.GetVersion(), feature.ArchiveID) {
-		return err
 	}
 	file, err := archive.LastFile(ctx, g)
 	if err != nil && !archive.IsRefused(err) { // a folder that may not be listed must not hold up new rows forever

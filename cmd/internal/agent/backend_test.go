@@ -58,7 +58,7 @@ func TestMemberOfSetsAllFields(t *testing.T) {
 		Cluster:     "two",
 	}, "one")
 	names := unset(reflect.ValueOf(shown))
-	if !slices.Equal(names, []string{"Resources", "RunAs", "Outdated", "Missing", "Sick", "OnlySu", "PausedBy", "Remote"}) {
+	if !slices.Equal(names, []string{"Resources", "RunAs", "Outdated", "Sick", "OnlySu", "PausedBy", "Remote"}) {
 		// Which heartbeats and the state carry, not gossip.
 		t.Errorf("not shown: %q", names)
 	}

@@ -48,7 +48,6 @@ type clusterMember struct {
 
 	snapshots  storedSnapshots
 	storage    archiveWatch
-	one        oneSupervisor
 	versions   versions
 	serverSeen time.Time // when a server of this agent's cluster was last alive
 
@@ -69,7 +68,7 @@ func newClusterMember(o Options) *clusterMember {
 
 func (m *clusterMember) open(ctx context.Context) error {
 	err := openInOrder(ctx,
-		m.openDisk, m.detectFirstRelease, m.openIncarnation, m.openName, m.openTrust, m.openAddress,
+		m.openDisk, m.openIncarnation, m.openName, m.openTrust, m.openAddress,
 		m.openHost, m.openGossip, m.openTransport, m.openServer, m.openHub,
 		m.openExecutor, m.openRelay, m.openOutputs, m.openSources, m.openAPI,
 	)
@@ -81,24 +80,9 @@ func (m *clusterMember) open(ctx context.Context) error {
 	return nil
 }
 
-// detectFirstRelease records whether the data directory comes from the first release, which wrote no member file.
-func (m *clusterMember) detectFirstRelease(context.Context) error {
-	if !m.cfg.Dev && (m.dir.HasNotes() || (m.dir.Used() && m.file.get().Name == "")) {
-		m.save("after a restart, a downgrade to the first release may run jobs twice", func(n *memberState) {
-			n.FirstRelease = true
-		})
-	}
-	m.one.active = m.file.get().FirstRelease
-	return nil
-}
-
 func (m *clusterMember) ports() actors.Ports {
 	p := m.commonPorts()
-	if m.file.get().FirstRelease {
-		p.Supervisor = sharingSupervisor{p.Supervisor, m}
-	}
 	if m.cfg.Server {
-		p.Executor.ApplyVersion = m.state.Offers()
 		p.Log = m.raft
 		p.State = m.state
 		p.Notify = m.notifier
@@ -153,9 +137,6 @@ func (m *clusterMember) connect(ctx context.Context) {
 		m.loops.Go(func() { m.auditViolations(ctx) })
 		m.loops.Go(func() { m.recordCopies(ctx) })
 		m.loops.Go(func() { m.giveUpDeleted(ctx) })
-	}
-	if m.file.get().FirstRelease {
-		m.loops.Go(func() { m.awaitUpgrade(ctx) })
 	}
 	m.log.Info("agent started", "member", m.name, "incarnation",
 		m.incarnation, "server", m.cfg.Server, "version", m.opts.Version,

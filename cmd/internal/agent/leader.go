@@ -13,6 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // leaderTracker holds the latest known leader. Later terms take precedence.
@@ -129,7 +130,7 @@ func wake(c chan<- struct{}) {
 // server admits none while its own attempts may run under a long lease.
 func (m *clusterMember) serversForRaft() []raftlog.Server {
 	voters := m.raft.Servers()
-	servers := m.versions.markUnfit(m.knownServers(), voters, m.name, m.state.Offers())
+	servers := m.versions.markUnfit(m.knownServers(), voters, m.name, store.Version)
 	if len(voters) == 1 && !m.serversMayJoin.Load() {
 		for i := range servers {
 			servers[i].Unfit = true

@@ -146,7 +146,6 @@ func TestEveryPartIsFullyConfigured(t *testing.T) {
 	if err := m.file.update(func(n *memberState) {
 		n.Cluster = "c1"
 		n.Drains = true
-		n.FirstRelease = true
 		n.Scoped = true
 		n.Told = encodeTold([]*orrerypb.RecordTold{{Receiver: "config:1"}})
 	}); err != nil {
@@ -184,7 +183,7 @@ func TestEveryPartIsFullyConfigured(t *testing.T) {
 		"telemetry": {telemetryOf(m.cfg), nil},
 		"actors": {
 			ports,
-			[]string{"Disk", "Records", "Status", "NoParams", "NoOffers", "Diverged", "Watcher", "Tags", "Remote"},
+			[]string{"Status", "Diverged", "Watcher", "Tags", "Remote"},
 		},
 	} {
 		for _, name := range unset(reflect.ValueOf(c.cfg)) {

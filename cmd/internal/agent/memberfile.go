@@ -45,7 +45,6 @@ type memberState struct {
 
 	Told string `json:"told,omitzero"` // the alerts that it has opened without a leader; see encodeTold
 
-	FirstRelease bool `json:"first_release,omitzero"` // upgraded from the first release, and may be downgraded again
 }
 
 const (

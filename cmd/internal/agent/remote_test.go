@@ -433,7 +433,7 @@ func TestAWorkerThatBreaksTheProtocolIsAuditedOnce(t *testing.T) {
 	for _, path := range []string{"/v1/jobs", "/v1/snapshot", "/state", "/remote-workers"} {
 		s.until("an answer over the link", func() bool {
 			request := succeed(http.NewRequest("GET", "http://n1"+path, nil))
-			request.Header = http.Header{"Orrery-Who": {"root"}, "Orrery-Scope": {"admin"}}
+			request.Header = http.Header{"Orrery-Who": {"root"}, "Orrery-Caller": {`{"Way":"configuration","Rights":{"*":5}}`}}
 			response, err := w.RoundTripper("n1").RoundTrip(request)
 			if err != nil {
 				return false

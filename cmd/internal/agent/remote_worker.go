@@ -40,7 +40,7 @@ func newRemoteWorker(o Options) *remoteWorker {
 
 func (m *remoteWorker) open(ctx context.Context) error {
 	err := openInOrder(ctx,
-		m.openDisk, m.forgetFirstRelease, m.openIncarnation, m.openName, m.openWorkerKey,
+		m.openDisk, m.openIncarnation, m.openName, m.openWorkerKey,
 		m.openHost, m.openUplink,
 		m.openExecutor, m.openRelay, m.openOutputs, m.openSources,
 	)
@@ -48,12 +48,6 @@ func (m *remoteWorker) open(ctx context.Context) error {
 		return err
 	}
 	m.measure(nil)
-	return nil
-}
-
-// forgetFirstRelease rules out a downgrade to the first release, which has no remote workers.
-func (m *remoteWorker) forgetFirstRelease(context.Context) error {
-	m.save("it may share a supervisor of the first release", func(n *memberState) { n.FirstRelease = false })
 	return nil
 }
 

@@ -33,7 +33,6 @@ func (m *clusterMember) openServer(context.Context) (err error) {
 		return err
 	}
 	m.onClose(m.raft.Close)
-	m.recallDropped()
 	m.openReplica()
 	hooks, err := m.cfg.Hooks()
 	if err != nil {
@@ -169,6 +168,9 @@ func (m *clusterMember) isOnlyServer() bool { return len(m.raft.Servers()) < 2 }
 
 // whyBehind explains why the state of this server is too old to answer reads.
 func (m *clusterMember) whyBehind() string {
+	if m.raft.Converts() {
+		return m.name + " has the state of an earlier release, and converts it once most servers run this one: see its log"
+	}
 	if m.raft.LeftBehind() {
 		return m.name + " has fallen behind the cluster while waiting for its disk"
 	}

@@ -1,14 +1,12 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/message"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
@@ -22,35 +20,26 @@ import (
 
 // configure reports this server's settings to the cluster in each term, and when its configuration changes.
 func (m *clusterMember) configure(ctx context.Context) {
-	const (
-		minDelay = 250 * time.Millisecond
-		maxDelay = 5 * time.Second // an upgrade can take days
-	)
+	const retryAfter = 250 * time.Millisecond
 	var r *settingsReport
-	for delay := minDelay; ; {
+	for {
 		var retry <-chan time.Time
 		leader, term := m.raft.Leader()
 		cfg := m.current.Load()
 		leads := leader == m.name
 		if r == nil || r.term != term || r.config != cfg || r.leads != leads {
 			r = &settingsReport{server: m.name, config: cfg, term: term, leads: leads}
-			delay = minDelay
 		}
-		if leader != "" && !r.isRecorded {
+		if leader != "" && !r.isApplied {
 			changes, err := r.send(ctx, m.ask)
 			if err != nil {
 				m.log.Debug("the cluster is not configured yet", "error", err)
-				delay = minDelay
-			}
-			if r.isApplied {
+				retry = time.After(retryAfter)
+			} else {
 				m.host.Post(actors.GatewayName, message.AwaitSettings{})
 			}
 			if changes != "" {
 				m.log.Info("this server's configuration has changed the cluster's settings", "changes", changes)
-			}
-			if !r.isRecorded {
-				retry = time.After(delay)
-				delay = min(2*delay, maxDelay)
 			}
 		}
 		select {
@@ -69,8 +58,7 @@ type settingsReport struct {
 	term   uint64
 	leads  bool
 
-	isApplied  bool // a write has succeeded, or none was needed
-	isRecorded bool // the state has also remembered the configuration, which it cannot before an upgrade is complete
+	isApplied bool // a write has succeeded, or none was needed
 }
 
 // send writes what the configuration changes, and returns a description of that. It fails with Conflict, instead of
@@ -91,26 +79,16 @@ func (r *settingsReport) send(
 		return "", err
 	}
 	current := wire.ToConfig(status.GetConfig())
-	wanted := current
-	set := &orrerypb.SetClusterConfig{}
-	remembers := feature.Has(status.GetVersion(), feature.ServerSettings)
-	switch {
-	case remembers:
-		wanted, set.Configured = r.merge(current, own, status.GetConfigured())
-	case r.leads && !r.isApplied:
-		wanted = overwrite(current, own)
-	}
+	wanted, configured := r.merge(current, own, status.GetConfigured())
+	set := &orrerypb.SetClusterConfig{Configured: configured}
 	if wanted != current || set.Configured != nil {
 		set.Config = wire.FromConfig(wanted)
-		if feature.Has(status.GetVersion(), feature.SettingsMatch) {
-			set.Replaces = wire.FromConfig(current)
-		}
+		set.Replaces = wire.FromConfig(current)
 		if _, err := ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_Config{Config: set}}); err != nil {
 			return "", err
 		}
 	}
 	r.isApplied = true
-	r.isRecorded = remembers
 	return job.DescribeSettingChanges(current, wanted), nil
 }
 
@@ -125,16 +103,6 @@ func configuredSettings(c *config.Config) (job.ClusterConfig, error) {
 		err = own.Compat.UnmarshalText([]byte(c.Compat))
 	}
 	return own, err
-}
-
-// overwrite returns the settings with all values of the leader's configuration. It is for a state that cannot tell
-// which of them have changed.
-func overwrite(current, own job.ClusterConfig) job.ClusterConfig {
-	current.Zone = cmp.Or(own.Zone, current.Zone)
-	current.Compat = cmp.Or(own.Compat, current.Compat)
-	current.DkronPlacement = own.DkronPlacement || current.DkronPlacement
-	current.Notify = own.Notify
-	return current
 }
 
 // leaderRecord is the name of the record that has what the latest leader's receivers need.

@@ -18,7 +18,6 @@ import (
 
 // settingsState imitates the part of the state that a settingsReport uses.
 type settingsState struct {
-	version   uint32
 	config    job.ClusterConfig
 	records   []*orrerypb.ConfiguredSettings
 	writes    int
@@ -32,7 +31,7 @@ func (s *settingsState) ask(_ context.Context, r *orrerypb.Request) (*orrerypb.R
 		if s.afterRead != nil {
 			s.afterRead()
 		}
-		return &orrerypb.Response{Version: s.version, Config: current, Configured: s.records}, nil
+		return &orrerypb.Response{Config: current, Configured: s.records}, nil
 	}
 	if set.Replaces != nil && !proto.Equal(set.Replaces, current) {
 		return nil, io.EOF
@@ -71,7 +70,7 @@ func TestTheLaterChangeOfASettingWins(t *testing.T) {
 		"servers that are replaced":      {"*a=A b=B", "B"},
 		"an admin before the first edit": {"admin=X *a=A", "X"},
 	} {
-		s := &settingsState{version: 9}
+		s := &settingsState{}
 		for step := range strings.FieldsSeq(c.steps) {
 			who, zone, _ := strings.Cut(step, "=")
 			server, leads := strings.CutPrefix(who, "*")
@@ -92,7 +91,7 @@ func TestAnElectionKeepsEverySettingOfAnAdmin(t *testing.T) {
 		Timezone: "Europe/Berlin", Compat: "dkron", DkronPlacement: true, NotifyWhen: []string{"slow"},
 		WebhookEndpoint: "http://127.0.0.1/after", PreWebhookEndpoint: "http://127.0.0.1/before",
 	}
-	s := &settingsState{version: 9}
+	s := &settingsState{}
 	s.report(t, "a", true, file)
 	s.report(t, "b", false, file)
 	configured := job.ClusterConfig{
@@ -111,7 +110,7 @@ func TestAnElectionKeepsEverySettingOfAnAdmin(t *testing.T) {
 
 func TestOnlyTheLeadersReceiversDecideWhatIsQueued(t *testing.T) {
 	hooked := config.Config{WebhookEndpoint: "http://127.0.0.1/after"}
-	s := &settingsState{version: 9}
+	s := &settingsState{}
 	wantAfter := func(when string, want job.NotifyEnds) {
 		t.Helper()
 		if got := s.config.Notify.After; got != want {
@@ -128,31 +127,12 @@ func TestOnlyTheLeadersReceiversDecideWhatIsQueued(t *testing.T) {
 }
 
 func TestAReportUndoesNoSimultaneousChange(t *testing.T) {
-	for _, version := range []uint32{8, 9} {
-		s := &settingsState{version: version}
-		s.afterRead = func() { s.config.RequestsKept = 7 }
-		r := &settingsReport{server: "a", config: &config.Config{Timezone: "Asia/Tokyo"}, leads: true}
-		_, first := r.send(t.Context(), s.ask)
-		_, second := r.send(t.Context(), s.ask)
-		if first == nil || second != nil || s.config.Zone != "Asia/Tokyo" || s.config.RequestsKept != 7 {
-			t.Errorf("version %d: %v, then %v, and the cluster has %+v", version, first, second, s.config)
-		}
-	}
-}
-
-func TestALeaderWritesOnceWhileItWaitsForAnUpgrade(t *testing.T) {
-	s := &settingsState{version: 8}
-	s.report(t, "b", false, config.Config{Timezone: "B"})
-	r := &settingsReport{server: "a", config: &config.Config{Timezone: "A"}, leads: true}
-	_, _ = r.send(t.Context(), s.ask)
-	if s.config.Zone != "A" || s.writes != 1 || s.records != nil || r.isRecorded {
-		t.Errorf("before the upgrade: %+v", s)
-	}
-	s.config.Zone = "X"
-	_, _ = r.send(t.Context(), s.ask)
-	s.version = 9
-	_, _ = r.send(t.Context(), s.ask)
-	if s.config.Zone != "X" || len(s.records) != 1 || !r.isRecorded {
-		t.Errorf("after the upgrade: %+v", s)
+	s := &settingsState{}
+	s.afterRead = func() { s.config.RequestsKept = 7 }
+	r := &settingsReport{server: "a", config: &config.Config{Timezone: "Asia/Tokyo"}, leads: true}
+	_, first := r.send(t.Context(), s.ask)
+	_, second := r.send(t.Context(), s.ask)
+	if first == nil || second != nil || s.config.Zone != "Asia/Tokyo" || s.config.RequestsKept != 7 {
+		t.Errorf("%v, then %v, and the cluster has %+v", first, second, s.config)
 	}
 }

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
@@ -18,9 +17,6 @@ type Simulation interface {
 
 	// Knobs returns the broken rules, including those of the state.
 	Knobs() []string
-
-	// ApplyVersion returns the newest version of Apply that the agent offers; 0: the default.
-	ApplyVersion() uint32
 
 	// SnapshotEvery returns the number of entries between snapshots; 0: the default.
 	SnapshotEvery() uint64
@@ -40,7 +36,7 @@ func (m *clusterMember) openState() (*store.State, error) {
 	if s == nil {
 		return store.Open()
 	}
-	state, err := store.OpenAs(cmp.Or(s.ApplyVersion(), store.Version))
+	state, err := store.Open()
 	if err != nil {
 		return nil, err
 	}

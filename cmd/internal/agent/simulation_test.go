@@ -1,12 +1,10 @@
 package agent_test
 
 import (
-	"log/slog"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
@@ -16,9 +14,8 @@ import (
 
 // observer is a Simulation that records what it observes.
 type observer struct {
-	knobs   []string
-	version uint32
-	every   uint64 // SnapshotEvery
+	knobs []string
+	every uint64 // SnapshotEvery
 
 	mu        sync.Mutex
 	asked     map[string]bool // chances and knobs
@@ -49,7 +46,6 @@ func (j *observer) Knob(name string) bool {
 }
 
 func (j *observer) Knobs() []string       { return j.knobs }
-func (j *observer) ApplyVersion() uint32  { return j.version }
 func (j *observer) SnapshotEvery() uint64 { return j.every }
 
 func (j *observer) Emitted(actor string, _ any) { j.note(func() { j.emitted[actor] = true }) }
@@ -98,31 +94,6 @@ func TestSimulationObservesAndBreaksRules(t *testing.T) {
 	if len(j.committed) < 3 || !strings.HasPrefix(strings.Join(j.raft, " "), "candidate leader") {
 		t.Errorf("%d entries, raft: %v", len(j.committed), j.raft)
 	}
-}
-
-func TestOlderApplyVersion(t *testing.T) {
-	t.Parallel()
-	j := newObserver()
-	j.version = store.Version + 1
-	ended := make(chan error, 1)
-	go func() {
-		ended <- agent.Run(t.Context(), agent.Options{
-			Config:     devConfig(t),
-			Log:        slog.New(slog.DiscardHandler),
-			Simulation: j,
-		})
-	}()
-	select {
-	case err := <-ended:
-		if err == nil || !strings.Contains(err.Error(), "version") {
-			t.Errorf("a version that is not there: %v", err)
-		}
-	case <-time.After(timeout):
-		t.Fatal("the agent does not end")
-	}
-	j.version = 1
-	r := startWith(t, agent.Options{Config: devConfig(t), Simulation: j})
-	r.stopCleanly()
 }
 
 func TestSimulationSnapshotsEarly(t *testing.T) {

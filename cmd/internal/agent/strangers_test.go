@@ -168,7 +168,7 @@ const alertOfTLS = 0x15 // the first byte of a TLS alert record
 
 // openings are the first bytes that a client of each protocol sends.
 var openings = map[string]string{
-	"http/1.1":    "GET /v1/members HTTP/1.1\r\nHost: member\r\nOrrery-Who: boss\r\nOrrery-Scope: admin\r\n\r\n",
+	"http/1.1":    "GET /v1/members HTTP/1.1\r\nHost: member\r\nOrrery-Who: boss\r\nOrrery-Caller: {\"Way\":\"configuration\",\"Rights\":{\"*\":5}}\r\n\r\n",
 	"h2":          "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00",
 	"orrery-raft": "\x02", // only answers a complete message
 }

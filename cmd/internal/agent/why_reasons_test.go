@@ -415,9 +415,6 @@ func (c reasonCase) run(t *testing.T, reason execution.Reason) {
 	t.Parallel()
 	a := &reasonAgent{cfg: persistentConfig(t)}
 	a.running = start(t, a.cfg)
-	a.until("the newest version of the state", func() bool {
-		return strings.Contains(a.log.String(), "state upgraded")
-	})
 	c.provoke(a)
 	if a.execution+a.question == "" {
 		a.execution = a.awaitReason(reason).ID

@@ -121,7 +121,7 @@ func (m *clusterMember) fetchWorkers() (members []api.Member, err error) {
 		return nil, err
 	}
 	defer response.Body.Close()
-	err = json.NewDecoder(response.Body).Decode(&members) // fails for the 404 of an older release
+	err = json.NewDecoder(response.Body).Decode(&members)
 	return members, err
 }
 

@@ -15,7 +15,7 @@ type Attention struct {
 	Cause string `json:"cause" doc:"a clause, such as: no ping arrived in time"`
 	Cure  Cure   `json:"cure"`
 
-	Since time.Time `json:"since,omitzero" doc:"when it began, or when the leader first saw it; older releases may send none"`
+	Since time.Time `json:"since,omitzero" doc:"when it began, or when the leader first saw it"`
 	At    time.Time `json:"at" doc:"when it last happened; now if it continues"`
 
 	Execution string  `json:"execution,omitempty" doc:"the execution that has the problem; it may no longer be in the history"`

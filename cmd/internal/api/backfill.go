@@ -14,7 +14,6 @@ type Backfill struct {
 	Failed        bool     `json:"failed,omitempty" doc:"instead of from, to and dates: repair what did not succeed in the latest backfill of the first job, and is still undone. Params correct the values of the repairs"`
 	StopOnFailure bool     `json:"stop_on_failure,omitempty" doc:"the first execution that fails cancels those that have not started"`
 
-	// Missing has its own range, so that an earlier release refuses the request instead of running all dates again.
 	Missing *DateRange `json:"missing,omitempty" doc:"instead of from and to: only the due times that have never run with these values; needs a single job"`
 
 	Params map[string]Scalar `json:"params,omitempty" doc:"values; each job gets those that it declares"`

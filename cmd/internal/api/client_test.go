@@ -40,7 +40,7 @@ func TestClientTypes_golden(t *testing.T) {
 
 // clientDocs has the comment of each struct in the client, after its name.
 var clientDocs = map[string]string{
-	"FormerRules": "says until when a job counts working days by the rules that it had before.",
+	"FormerRules": "is a key in the exports of releases 1.2.0 and 1.3.0. It is refused.",
 	"Job": "is the definition of a job, and its state in the read-only fields. Zero values select the defaults.\n" +
 		"// It needs a Name, a Command or an Executor, and something that starts it, such as the Schedule \"@manually\".",
 	"DST":     "says how fixed times are handled at DST transitions.",

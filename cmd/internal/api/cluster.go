@@ -37,8 +37,7 @@ type Member struct {
 
 	Resources map[string]int64 `json:"resources,omitempty" doc:"the member's resources other than slots; only the leader knows"`
 	RunAs     string           `json:"run_as,omitempty" doc:"users that it runs jobs as, comma-separated; only the leader knows"`
-	Outdated  bool             `json:"outdated,omitempty" doc:"its release runs no job with parameters or in a defined scope; only the leader knows"`
-	Missing   []string         `json:"missing_features,omitempty" doc:"what its release cannot run, such as each or secret_results; only the leader knows"`
+	Outdated  bool             `json:"outdated,omitempty" doc:"it runs an earlier release, and gets no new jobs until it is upgraded; only the leader knows"`
 	Sick      bool             `json:"sick,omitempty" doc:"it cannot write or start jobs, and gets only work that no healthy member can run; only the leader knows"`
 
 	OnlySu   string `json:"only_su,omitempty" doc:"the only user that a job's su may name, because the agent cannot switch to another; - if su is disabled; only the leader knows"`

@@ -57,17 +57,10 @@ func TestArgumentsAreChecked(t *testing.T) {
 	}
 }
 
-// Earlier releases read pull, and ignore args.
-func TestEarlierSupervisorsRefuseArguments(t *testing.T) {
-	set, _ := option.OfExecutor(option.ExecutorDocker)
-	o := set.Read(
-		job.Job{
-			Executor:       option.ExecutorDocker,
-			ExecutorConfig: Options{"image": "x", "args": "a"},
-		}.AttemptOptions(),
-	)
-	o.Word("pull")
-	if o.Err() == nil || !strings.Contains(o.Err().Error(), "upgrade this member for args") {
-		t.Errorf("got %v", o.Err())
+// A supervisor may take over a container from the journal of release 1.3.0.
+func TestTheGuardOfAFormerAttemptIsRemoved(t *testing.T) {
+	config := Options{"image": "x", "args": "a", "pull": "upgrade this member for args; always"}
+	if filled, err := option.Fill(option.ExecutorDocker, config, nil, nil); err != nil || filled["pull"] != "always" {
+		t.Errorf("got %v, %v", filled, err)
 	}
 }

@@ -114,17 +114,16 @@ func (j *Job) convert(cfg job.ClusterConfig) (job.Job, []error) {
 		Processors:     j.Processors,
 		History:        int(j.History),
 		Notify:         c.notify(j.Notify),
-		Legacy:         j.Legacy,
 		ResourceQueue:  j.ResourceQueue,
 		LatestOnly:     j.LatestOnly,
 		MemberOf:       j.MemberOf,
 		Approval:       c.approval(j.Approval),
-		Former:         c.formerRules(j.FormerRules),
 	}
-	c.rules(&w, j.Rules)
+	c.checkRules(j)
 	c.scope(&w, j.Scope)
 	c.fanOut(&w, j)
 	c.enum(&w.ForDate, j.ForDate)
+	c.enum(&w.WorkingDays, j.WorkingDays)
 	c.enum(&w.Targets, j.Targets)
 	c.enum(&w.QueueKeep, j.QueueKeep)
 	c.enum(&w.Misfire, j.Misfire)
@@ -362,19 +361,16 @@ func (c *conversion) notify(n *Notify) (w job.Notify) {
 	return w
 }
 
-// rulesOfLegacy is the number of the rules before release 1.0.0. They differ from those of 1.0.0 only in options.
-const rulesOfLegacy = 5
-
-func (c *conversion) rules(w *job.Job, rules int) {
+// checkRules refuses the keys with which the releases up to 1.3.0 exported a job that meant something else than it says.
+func (c *conversion) checkRules(j *Job) {
+	const cure = "export the job again from the upgraded cluster, which says the same with ordinary keys"
 	switch {
-	case rules == 0:
-	case rules < rulesOfLegacy || rules > int(schedule.CurrentRules):
-		c.fail(check.Valuef("rules", "%d: %s", rules, job.ExpectedRules))
-	case rules == rulesOfLegacy:
-		w.Rules = schedule.Rules6
-		w.Legacy = true
-	default:
-		w.Rules = schedule.Rules(rules)
+	case j.Rules != 0 && j.Rules != 8:
+		c.fail(check.Valuef("rules", "%d: is no longer supported: %s", j.Rules, cure))
+	case j.Legacy:
+		c.fail(check.Fieldf("legacy", "is no longer supported: %s", cure))
+	case j.FormerRules != nil:
+		c.fail(check.Fieldf("former_rules", "is no longer supported: %s", cure))
 	}
 }
 
@@ -407,6 +403,7 @@ func FromDomain(w job.Job) Job {
 		DST:            fromDST(w.DST),
 		Days:           fromDays(w.Days),
 		ForDate:        enumName(w.ForDate),
+		WorkingDays:    enumName(w.WorkingDays),
 		WaitFor:        fromEdges(w.WaitFor),
 		FinishBy:       w.FinishBy,
 		Params:         convertMap(w.AllParams(), fromParam),
@@ -441,18 +438,13 @@ func FromDomain(w job.Job) Job {
 		History:        CountOrDefault(w.History),
 		Notify:         fromNotify(w.Notify),
 		Compat:         enumName(w.Compat),
-		Legacy:         w.Legacy && w.LegacyChanges() != nil,
 		ResourceQueue:  w.ResourceQueue,
 		LatestOnly:     w.LatestOnly,
 		MemberOf:       w.MemberOf,
 		Approval:       fromApproval(w.Approval),
-		FormerRules:    fromFormerRules(w.Former),
 	}
 	if w.OnLost != job.DefaultOnLost(&w) {
 		j.OnLost = w.OnLost.String()
-	}
-	if job.KeepsRules(w) {
-		j.Rules = int(w.Rules)
 	}
 	j.takeScope()
 	j.setFanOut(w)
@@ -586,4 +578,15 @@ func convertMap[From, To any](from map[string]From, convert func(key string, val
 		to[key] = convert(key, from[key])
 	}
 	return to
+}
+
+// WithExplicitDefaults returns a job with its defaults filled in, except in two fields that stay as written: the
+// executor options, which the setting "compat: dkron" would translate, and the history limit, whose default cannot be
+// expressed as a number.
+func WithExplicitDefaults(j job.Job, cfg job.ClusterConfig) Job {
+	options, history := j.ExecutorConfig, j.History
+	j = j.WithDefaults(cfg)
+	j.ExecutorConfig = options
+	j.History = history
+	return FromDomain(j)
 }

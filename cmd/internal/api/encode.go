@@ -140,7 +140,7 @@ func (j Job) Definition() Fields {
 	v := reflect.ValueOf(j.Folded())
 	for _, c := range jobColumns {
 		if value := v.Field(c.index); !isEmpty(value) && v.Type().Field(c.index).Tag.Get("readOnly") == "" {
-			fields = append(fields, Field{c.name, asWritten(value.Interface(), j.MeantExecutor())})
+			fields = append(fields, Field{c.name, asWritten(value.Interface(), j.Executor)})
 		}
 	}
 	return fields

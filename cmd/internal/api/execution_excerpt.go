@@ -69,7 +69,7 @@ func Excerpt(a *orrerypb.AttemptRecord) string {
 	body := result.GetExcerpt()
 	if len(body) == 0 {
 		_, body, _ = bytes.Cut(result.GetOutput(), []byte("\n"))
-		if len(body) > 0 && result.GetTruncated() { // an older member keeps only the end
+		if len(body) > 0 && result.GetTruncated() { // earlier releases have kept only the end
 			body = append([]byte("…"), body...)
 		}
 	}

@@ -56,6 +56,7 @@ type Job struct {
 	DST           *DST              `json:"dst,omitempty" doc:"how fixed times are handled at DST transitions"`
 	Days          *Days             `json:"days,omitempty" doc:"days on which the schedule applies"`
 	ForDate       string            `json:"for_date,omitempty" enum:"same,previous,next" doc:"the date that an execution is for, seen from the day on which it is due. It is in 'ORRERY_DATE', and days and wait_for refer to it"`
+	WorkingDays   string            `json:"working_days,omitempty" enum:"dates,starts,weekday_starts" doc:"what W counts, with days and for_date: the dates that the executions are for; the days on which they start, if their date is a working day; or those days from Monday to Friday"`
 	Targets       string            `json:"targets,omitempty" enum:"one,all" doc:"run on one matching member or on all of them"`
 	Each          *Each             `json:"each,omitempty" doc:"run once for each item. Give a number of shards, or a parameter's name with a list of items. In place of the list, 'from' names a result, a parameter, or a job in needs that has the items"`
 	Parallel      Steps             `json:"parallel,omitempty" doc:"how many items or members of an execution are in progress at once: a number, or a percentage such as '10%'. In a list such as [1, 25%], each step but the last is a batch that must succeed first. Default: all members, or as many items as leave a quarter of the slots free"`
@@ -88,15 +89,15 @@ type Job struct {
 	History       CountOrDefault    `json:"history,omitempty" doc:"number of latest executions to keep, in addition to the latest failure. If it is not set, older failures, misses and repairs are kept too, by age"`
 	Notify        *Notify           `json:"notify,omitempty" doc:"webhooks of the job, and when to send notifications"`
 	Compat        string            `json:"compat,omitempty" enum:"none,dkron" doc:"dkron: behave like Dkron where the two differ. Default: the cluster's setting"`
-	Rules         int               `json:"rules,omitempty" minimum:"0" maximum:"8" doc:"number of the rules by which the definition is read; the current ones are 8. Shown only if they are older and that makes a difference. Default: a stored job keeps its rules until it is changed"`
-	Legacy        bool              `json:"legacy,omitempty" doc:"the options mean what they did before release 1.0.0. Set on jobs that were stored then, if it makes a difference"`
 	Command       string            `json:"command,omitempty" writeOnly:"true" doc:"command or script to run on the member"`
 
 	MemberOf         string        `json:"member_of,omitempty" doc:"a job in needs: run on the member on which that job has run"`
 	Approval         *ApprovalRule `json:"approval,omitempty" doc:"each execution waits until a person approves it: 'true', or these settings"`
 	Canary           []Amount      `json:"canary,omitempty" doc:"how the API returns the steps of parallel before the last"`
 	StopAfterPercent int           `json:"stop_after_percent,omitempty" minimum:"0" doc:"how the API returns a percentage in stop_after"`
-	FormerRules      *FormerRules  `json:"former_rules,omitempty" doc:"set by Orrery when a job that counts working days gets other rules, so that no month runs twice. It is read only when the job is created, as from an export"`
+	Rules            int           `json:"rules,omitempty" doc:"8 is accepted, and means nothing. Other numbers are refused"`
+	Legacy           bool          `json:"legacy,omitempty" doc:"is refused"`
+	FormerRules      *FormerRules  `json:"former_rules,omitempty" doc:"is refused"`
 
 	SkipCount    uint64 `json:"skip_count,omitempty" readOnly:"true" doc:"number of skipped due times"`
 	LastSkip     Time   `json:"last_skip,omitzero" readOnly:"true" doc:"time of the last skip"`
@@ -354,10 +355,15 @@ type Version struct {
 	Version uint64    `json:"version"`
 	Written time.Time `json:"written_at"`
 	By      string    `json:"by,omitempty" doc:"name of the API token that wrote it; absent if unknown"`
-	Rules   uint32    `json:"rules,omitempty" doc:"the rules that it was written under; absent if an earlier release wrote it, and they make no difference"`
 	Changed []string  `json:"changed,omitempty" doc:"fields that differ from the previous version; absent for the oldest version kept"`
 	Job     Job       `json:"job" doc:"its definition"`
 
 	Definition  map[string]any `json:"definition,omitempty" doc:"job in the keys of the manual, without defaults"`
 	ChangedKeys []string       `json:"changed_keys,omitempty" doc:"changed in the keys of the manual"`
+}
+
+// FormerRules is a key in exports of releases 1.2.0 and 1.3.0. It is refused.
+type FormerRules struct {
+	Rules int    `json:"rules" doc:"number of the rules that the job had"`
+	Until string `json:"until" doc:"the day up to which they counted"`
 }

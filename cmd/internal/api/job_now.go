@@ -6,9 +6,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
-	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
-	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -86,13 +84,12 @@ const maxCommandBytes = 300
 
 func commandLine(j *orrerypb.Job) string {
 	options := option.Redact(j.GetExecutorConfig())
-	executor := job.ExecutorUnder(j.GetExecutor(), schedule.Rules(j.GetRules()))
-	line := option.CommandLine(executor, func(name string) string { return options[name] })
+	line := option.CommandLine(j.GetExecutor(), func(name string) string { return options[name] })
 	return text.Shorten(strings.Join(strings.Fields(line), " "), maxCommandBytes)
 }
 
 // WithCommandOf returns n with the command of j, which may be redacted.
 func (n JobNow) WithCommandOf(j Job) JobNow {
-	n.Command = commandLine(&orrerypb.Job{Executor: j.MeantExecutor(), ExecutorConfig: j.ExecutorConfig})
+	n.Command = commandLine(&orrerypb.Job{Executor: j.Executor, ExecutorConfig: j.ExecutorConfig})
 	return n
 }

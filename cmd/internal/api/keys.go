@@ -13,7 +13,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
-	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // A [Job] has Dkron's fields, since programs depend on them. People get the keys of the manual. This file writes
@@ -128,16 +127,13 @@ func withoutDefaultOutcome(needs []Need) []Need {
 	return needs
 }
 
-// MeantExecutor returns the name under which to look up the job's options: see [jobs.ExecutorUnder].
-func (j *Job) MeantExecutor() string { return job.ExecutorUnder(j.Executor, schedule.Rules(j.Rules)) }
-
 // takeExecutor returns the keys that say what the job runs, and clears the fields that they replace.
 func (j *Job) takeExecutor() Fields {
 	switch options := j.ExecutorConfig; {
 	case j.Command != "":
 	case j.Executor == option.ExecutorShell && options["command"] != "" && options["shell"] != ShellAuto:
 		return j.takeCommand()
-	case slices.Contains(ExecutorKeys(), j.MeantExecutor()) && len(options) > 0:
+	case slices.Contains(ExecutorKeys(), j.Executor) && len(options) > 0:
 		key := Field{j.Executor, j.orderedOptions()}
 		j.Executor = ""
 		j.ExecutorConfig = nil

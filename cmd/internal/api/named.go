@@ -266,7 +266,6 @@ type NamedView struct {
 	Version    uint64    `json:"version" doc:"also in the ETag; use it with If-Match"`
 	Written    time.Time `json:"written_at"`
 	By         string    `json:"by,omitempty" doc:"name of the API token that wrote it"`
-	Rules      uint32    `json:"rules,omitempty" doc:"of a calendar or pause: the rules that it was written under, as for a job"`
 	Text       string    `json:"text" doc:"human-readable description"`
 	Warnings   []string  `json:"warnings,omitempty" doc:"valid but probably unintended settings"`
 	Users      []string  `json:"users,omitempty" doc:"of a calendar or resource: the first jobs and pauses that use it"`

@@ -53,7 +53,7 @@ func describeStarter(trigger, caller, source, by string) string {
 		return strings.TrimSpace("webhook " + caller)
 	case trigger == ByFile:
 		return "file " + source
-	case source != "": // a message describes itself, and older servers name no trigger
+	case source != "": // a message describes itself
 		return source
 	case by == Anonymous:
 		return ""

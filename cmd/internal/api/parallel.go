@@ -14,8 +14,8 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
-// Clients of release 1.1.0 decode parallel as one value, and stop_after as a number. So only requests and files have a
-// list or a percentage there. Responses have them in canary and stop_after_percent, which requests may use too.
+// Only requests and files have a list in parallel, or a percentage in stop_after. Responses keep one type for each field,
+// and have those in canary and stop_after_percent, which requests may use too.
 
 // Steps is the value of parallel. A single step is written without a list.
 type Steps []Amount

@@ -36,7 +36,7 @@ type RestorePlan struct {
 
 	Own             bool     `json:"own" doc:"the snapshot is of this cluster, or of a predecessor of this cluster"`
 	Access          string   `json:"access" enum:"cluster,snapshot" doc:"whose roles, tokens, remote workers and secrets the cluster has afterwards"`
-	CallerAccess    string   `json:"caller_access,omitempty" enum:"kept,lost" doc:"whether the caller is still an admin of the cluster afterwards; absent if the leader runs an older release"`
+	CallerAccess    string   `json:"caller_access,omitempty" enum:"kept,lost" doc:"whether the caller is still an admin of the cluster afterwards"`
 	Archive         string   `json:"archive,omitempty" doc:"address of the archive that was asked what has happened since the snapshot"`
 	ArchiveWarnings []string `json:"archive_warnings,omitempty" doc:"the parts of the archive that could not be read"`
 

@@ -21,11 +21,11 @@ type Status struct {
 	AllProblems int `json:"all_problems,omitempty" doc:"number of jobs that need attention, plus the findings that nobody has acknowledged; one sentence of problems may cover several"`
 	AllEntries  int `json:"all_entries,omitempty" doc:"total number of unacknowledged findings and entries of attention, including those that are not listed. Entries that a finding has caused are not counted"`
 
-	ProblemKinds  []string `json:"problem_kinds" enum:"cluster,job,pause,calendar,resource,scope,worker" doc:"what each problem is about, in the same order; older releases send none"`
+	ProblemKinds  []string `json:"problem_kinds" enum:"cluster,job,pause,calendar,resource,scope,worker" doc:"what each problem is about, in the same order"`
 	ProblemsUnder []string `json:"problems_under,omitempty" doc:"for each problem, in the same order, the ID of the finding that caused it, or an empty string; absent if no problem has such a cause"`
 	OtherProblems []string `json:"other_problems,omitempty" doc:"the problems that are not also listed in attention"`
 
-	Findings []Finding `json:"findings,omitempty" doc:"those problems one by one, including acknowledged ones, up to 100 of a topic; older releases send none"`
+	Findings []Finding `json:"findings,omitempty" doc:"those problems one by one, including acknowledged ones, up to 100 of a topic"`
 
 	Leader string    `json:"leader" doc:"empty if this member knows no leader"`
 	Since  time.Time `json:"since" doc:"when this member learned of the leader"`
@@ -44,7 +44,7 @@ type Status struct {
 
 	Pauses []Window `json:"pauses,omitempty" doc:"pauses in force"`
 
-	Attention       []Attention    `json:"attention" doc:"why jobs need attention, most urgent first; a stranded job is part of the entry that has its cure. Older releases send none"`
+	Attention       []Attention    `json:"attention" doc:"why jobs need attention, most urgent first; a stranded job is part of the entry that has its cure"`
 	AllAttention    int            `json:"all_attention" doc:"total number of jobs that need attention"`
 	AttentionKinds  map[string]int `json:"attention_kinds,omitempty" doc:"those jobs by their most urgent kind"`
 	Acknowledged    []Attention    `json:"acknowledged,omitempty" doc:"like attention, for what has been acknowledged; these are not problems"`
@@ -61,12 +61,12 @@ type Status struct {
 	Next        []UpcomingStart `json:"next" doc:"next due times"`
 }
 
-// CountProblems returns AllProblems. For the status of an older release, which lacks it, it counts what that has.
+// CountProblems returns AllProblems. If that is not set, as when the jobs are unknown, it counts what the status lists.
 func (s *Status) CountProblems() int {
 	return cmp.Or(s.AllProblems, s.AllAttention+len(s.OtherProblems), len(s.Problems))
 }
 
-// CountEntries returns AllEntries. An older release groups nothing, so for its status the result is CountProblems.
+// CountEntries returns AllEntries. If that is not set, the result is CountProblems.
 func (s *Status) CountEntries() int { return cmp.Or(s.AllEntries, s.CountProblems()) }
 
 // Finding is a problem that is not in a job's attention.

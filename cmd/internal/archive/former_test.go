@@ -9,16 +9,15 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/cmd/internal/convert"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // formerArchive is what the archive of a release holds. Its server s1 ran the chain of backup and report four times.
 // The command of backup is seq 1 3000.
 type formerArchive struct {
-	version           uint32 // of the state in its snapshot
 	executions, audit uint64 // the highest ids
 	marks             archive.Marks
 	gaps              []string // of executions
@@ -27,11 +26,11 @@ type formerArchive struct {
 
 // formerArchives are in testdata, each under the commit of the release that wrote it.
 var formerArchives = map[string]formerArchive{
-	"d8f73a82": {version: 7, executions: 8, audit: 8},
+	"d8f73a82": {executions: 8, audit: 8},
 
 	// It also ran a job with four items, three of which share a pack, and the job ping with history: 0.
 	"34b3fcf3": {
-		version: 8, executions: 9, audit: 14,
+		executions: 9, audit: 14,
 		marks: archive.Marks{{ID: "KJGQ66IN", Writer: "KJGQ66IN", Term: 1}},
 		gaps:  []string{"no_history: 1 of ping"},
 		packed: map[execution.AttemptID]string{
@@ -132,12 +131,7 @@ func (f formerArchive) checkSnapshot(t *testing.T, b archive.Bucket) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	state, err := store.Open()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer state.Close()
-	if err := state.Restore(bytes.NewReader(snapshot)); err != nil || state.Meta().GetVersion() != f.version {
-		t.Errorf("its snapshot has version %d: %v", state.Meta().GetVersion(), err)
+	if _, err := convert.ReadData(0, 0, bytes.NewReader(snapshot)); err != nil { // the converter's tests go on from here
+		t.Errorf("its snapshot: %v", err)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -96,21 +95,6 @@ func TestTheFilesOfAReleaseAreFoundInADayThatExists(t *testing.T) {
 			copyObject(t, from, to, archive.RowsFolder+o.Name, replace)
 		}
 		newHistory(t).want(archive.NewReader(to), byID(3), []uint64{3})
-	}
-}
-
-func TestAReleaseIsLeftNoStaleSummary(t *testing.T) {
-	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("testdata/d8f73a82")); err != nil {
-		t.Fatal(err)
-	}
-	b, at := openFolder(t, dir), time.Date(2026, 12, 30, 23, 0, 0, 0, time.UTC)
-	write(t, b, ended(100, 100, "a", at, at, ""))
-	for name, want := range map[string]int{"runs/index": 0, "runs/2026/12/30/index": 3} {
-		var entries map[string]any
-		if err := json.Unmarshal(unpacked(t, b, name), &entries); err != nil || len(entries) != want {
-			t.Errorf("%s has %d entries, want %d: %v", name, len(entries), want, err)
-		}
 	}
 }
 

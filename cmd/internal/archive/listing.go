@@ -158,8 +158,8 @@ func takeInventory(ctx context.Context, b Bucket, years []string) (inventory, er
 	return all, err
 }
 
-// walkMonth returns the listings of a month's days. They are nil if it has too many objects, or after an error:
-// servers of 1.1.0 do not relay walks, and one forbidden folder ends a walk.
+// walkMonth returns the listings of a month's days. They are nil if it has too many objects, or after an error: one
+// forbidden folder ends a walk.
 func walkMonth(ctx context.Context, b Bucket, month string) (days map[string]listing, pages int) {
 	days = map[string]listing{}
 	for after := "0"; pages < maxWalkedPages; {

@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -78,11 +77,7 @@ func (b *relay) List(ctx context.Context, folder string) ([]Object, error) {
 }
 
 func (b *relay) Walk(ctx context.Context, folder, after string) ([]Object, error) {
-	listed, err := b.list(ctx, folder, after)
-	if slices.ContainsFunc(listed, func(o Object) bool { return o.Name <= after || strings.HasSuffix(o.Name, "/") }) {
-		return nil, check.Errorf(check.Unavailable, "search %s: the server is of an older release", folder)
-	}
-	return listed, err
+	return b.list(ctx, folder, after)
 }
 
 func (b *relay) list(ctx context.Context, folder, after string) (listed []Object, _ error) {

@@ -24,8 +24,7 @@ const RelayPath = "/archive"
 // ErrNoArchive says that the cluster has no archive.
 var ErrNoArchive error = check.Errorf(check.Unavailable, "the cluster has no archive")
 
-// relayStatus has the status of each error that a member must recognize. Others are 503, and 404 means
-// an older release.
+// relayStatus has the status of each error that a member must recognize. Others are 503.
 var relayStatus = map[check.Code]int{
 	check.NotFound:  http.StatusGone,
 	check.Invalid:   http.StatusUnprocessableEntity,

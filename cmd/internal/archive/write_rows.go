@@ -46,16 +46,11 @@ func writeRows(ctx context.Context, b Bucket, name string, rows []*orrerypb.Arch
 	if err != nil {
 		return err
 	}
-	if err := withdrawFormerSummary(ctx, b, folder); err != nil {
-		return err
-	}
 	listed, err := b.List(ctx, folder)
 	if err != nil {
 		return err
 	}
-	// Files have links once the cluster is upgraded.
-	isLinked := slices.ContainsFunc(rows, func(row *orrerypb.ArchiveRow) bool { return row.Link != nil })
-	if next := lastPart(listed) + 1; isLinked && next > surveyedFiles && next%checkDayEvery != 0 {
+	if next := lastPart(listed) + 1; next > surveyedFiles && next%checkDayEvery != 0 {
 		return extendDay(ctx, b, folder, listed, map[string]fileEntry{base: entry})
 	}
 	repairs, cancel := context.WithTimeout(ctx, repairFor)
@@ -71,11 +66,6 @@ func writeRows(ctx context.Context, b Bucket, name string, rows []*orrerypb.Arch
 	}
 	if err := d.index.add(ctx, b, d.added); err != nil {
 		return err
-	}
-	if !isLinked {
-		if err := replaceFormerIndex(ctx, b, d); err != nil {
-			return err
-		}
 	}
 	if len(d.files) <= surveyedFiles {
 		_ = c.indexAllDays(ctx, repairs, folder) // the rows of this file do not depend on it

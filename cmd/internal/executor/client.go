@@ -85,10 +85,6 @@ type Options struct {
 	// JobEnv names additional variables of the agent that jobs inherit. NAME* matches a prefix.
 	JobEnv []string
 
-	// OneSupervisor keeps new attempts under the first supervisor until [Client.Separate], even if an
-	// earlier agent has started it: agents of the first release find no other.
-	OneSupervisor bool
-
 	// ResultsKey is the public key with which secret results are sealed. nil: they are only masked.
 	ResultsKey []byte
 
@@ -115,13 +111,13 @@ func Kinds(o Options) []string {
 		kinds = append(kinds, option.ExecutorKubernetes)
 	}
 	for _, name := range plugin.Names(o.Plugins, plugin.Executor) {
+		if name == option.ExecutorKubernetes {
+			name = option.PluginKubernetes
+		}
 		set, ours := option.OfExecutor(name)
 		if !ours || set.Later || set.Plugin || supervisor.MissingSetting(name, o.settings()) != "" {
 			// Dkron includes plugins for some of ours.
 			kinds = append(kinds, name)
-			if name == option.ExecutorKubernetes {
-				kinds = append(kinds, option.PluginKubernetes)
-			}
 		}
 	}
 	return kinds

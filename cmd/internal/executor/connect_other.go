@@ -13,6 +13,3 @@ var errNoSupervisor = errors.New("the supervisor needs Unix")
 func (c *Client) find(context.Context) ([]*peer, error) { return nil, errNoSupervisor }
 
 func (c *Client) connect(context.Context) (*connection, error) { return nil, errNoSupervisor }
-
-// Separate does nothing: this system has no supervisor.
-func (c *Client) Separate(context.Context) error { return nil }

@@ -62,9 +62,8 @@ func (c *Client) find(ctx context.Context) (peers []*peer, err error) {
 			return peers, err
 		case conn != nil:
 			peers = append(peers, s.peer(conn))
-			one := c.cfg.Options.OneSupervisor
-			if (one && number == 1 && c.checkProtocol(conn) == nil) || (died && !one) {
-				own, shared = peers[len(peers)-1], !died
+			if died {
+				own = peers[len(peers)-1]
 			}
 		case free == nil:
 			free = s
@@ -79,7 +78,7 @@ func (c *Client) find(ctx context.Context) (peers []*peer, err error) {
 			peers = append(peers, own)
 			break
 		}
-		if ctx.Err() != nil || len(peers) == 0 || c.checkProtocol(peers[len(peers)-1].conn) != nil {
+		if ctx.Err() != nil || len(peers) == 0 || checkProtocol(peers[len(peers)-1].conn) != nil {
 			return peers, err
 		}
 		own, shared = peers[len(peers)-1], true // on a full disk, it can still run a clean-up job
@@ -87,7 +86,7 @@ func (c *Client) find(ctx context.Context) (peers []*peer, err error) {
 			"error", err)
 	default: // earlier agents ended quickly and left long-running jobs
 		own, shared = peers[len(peers)-1], true
-		if err := c.checkProtocol(own.conn); err != nil {
+		if err := checkProtocol(own.conn); err != nil {
 			return peers, err
 		}
 		c.cfg.Log.Warn(
@@ -146,21 +145,19 @@ func (s *supervisorDir) connectExisting(ctx context.Context) (*connection, error
 func (s *supervisorDir) connectOrStart(ctx context.Context) (*connection, error) {
 	conn, err := s.connect(ctx, true)
 	if err == nil {
-		if err = s.c.checkProtocol(conn); err != nil {
+		if err = checkProtocol(conn); err != nil {
 			conn.Close()
 		}
 	}
 	return conn, err
 }
 
-// checkProtocol returns an error if a supervisor must not receive attempts: a supervisor of an
-// earlier release would ignore run-as. That can happen after a downgrade.
-func (c *Client) checkProtocol(conn *connection) error {
-	if c.cfg.Options.RunAs != "" && conn.protocol < supervisor.ProtocolUsers {
-		return fmt.Errorf(
-			"the supervisor speaks protocol %d, run-as needs %d: restart the agent with the installed version",
-			conn.protocol, supervisor.ProtocolUsers,
-		)
+// checkProtocol returns an error if a supervisor must not receive attempts. One with an earlier protocol only finishes
+// those that it has: it would ignore what it does not know, such as the user to run as.
+func checkProtocol(conn *connection) error {
+	if conn.protocol < supervisor.Protocol {
+		return fmt.Errorf("the supervisor speaks protocol %d, and new attempts need %d: restart the agent with the installed version",
+			conn.protocol, supervisor.Protocol)
 	}
 	return nil
 }
@@ -343,45 +340,4 @@ func (s *supervisorDir) start(before *startedSupervisor) (*startedSupervisor, er
 		close(child.exited)
 	}()
 	return child, nil
-}
-
-// Separate ends [Options.OneSupervisor]: it starts another supervisor for new attempts. The first one stays
-// until its attempts have ended. After an error nothing has changed. Calls must not overlap.
-func (c *Client) Separate(ctx context.Context) error {
-	for number := 2; number <= maxSupervisors; number++ {
-		s := &supervisorDir{c, number, supervisor.Dir(c.cfg.Dir, number)}
-		if supervisor.IsRunning(s.dir) || supervisor.HasResults(s.dir) {
-			continue
-		}
-		conn, err := s.connectOrStart(ctx)
-		if err != nil {
-			return err
-		}
-		if !c.prefer(s.peer(conn)) {
-			conn.dismiss()
-		}
-		return nil
-	}
-	return fmt.Errorf("all %d supervisors have attempts", maxSupervisors)
-}
-
-// prefer directs new attempts to own, unless the client is closing.
-func (c *Client) prefer(own *peer) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.closing {
-		return false
-	}
-	for _, p := range c.peers {
-		p.retiring = true
-		p.notify()
-	}
-	// The settings may have changed since its Hello.
-	own.sendLease = c.lease != 0
-	own.sendSettings = true
-	c.peers = append(c.peers, own)
-	if c.began {
-		go own.run()
-	}
-	return true
 }

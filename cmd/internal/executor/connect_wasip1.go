@@ -45,6 +45,3 @@ func (c *Client) connect(ctx context.Context) (*connection, error) {
 	}
 	return conn, nil
 }
-
-// Separate does nothing: this system has only one supervisor.
-func (c *Client) Separate(context.Context) error { return nil }

@@ -166,7 +166,7 @@ func testContainerArguments(t *testing.T, e *engine) {
 		{"echo", []string{"entrypoint", "/bin/busybox echo alone"}, "alone\n"},
 	} {
 		p := withParams(t, d.order(uint64(i+1), append(c.options, "image", e.registry+"/busybox:"+c.tag)...), value)
-		p.Run.ExecutorConfig = job.Job{Executor: "docker", ExecutorConfig: p.Run.ExecutorConfig}.AttemptOptions()
+		p.Run.ExecutorConfig = job.Job{Executor: "docker", ExecutorConfig: p.Run.ExecutorConfig}.ExecutorConfig
 		d.Start(p)
 		if r := d.expect(uint64(i+1), "", ""); string(r.Output) != c.want {
 			t.Errorf("%q: got %q, want %q", c.options, r.Output, c.want)

@@ -57,43 +57,29 @@ func TestLeaseExpired(t *testing.T) {
 	}
 }
 
-// A supervisor of an older release would run the attempt with references instead of the secrets.
-func TestOldSupervisorGetsNoSecrets(t *testing.T) {
+// It would ignore what it does not know, such as secrets or the user to run as.
+func TestASupervisorOfAnEarlierProtocolGetsNoNewAttempts(t *testing.T) {
+	if err := checkProtocol(&connection{protocol: supervisor.Protocol}); err != nil {
+		t.Error(err)
+	}
+	err := checkProtocol(&connection{protocol: supervisor.Protocol - 1})
+	if err == nil || !strings.Contains(err.Error(), "restart the agent") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestOnlyTheSecretsThatAnAttemptNamesAreOpened(t *testing.T) {
 	c := &Client{
 		cfg: Config{Options: Options{OpenSecret: func(string, []byte) (string, error) { return "value", nil }}},
 	}
-	start := func(env string) *supervisorpb.Start {
-		return &supervisorpb.Start{Run: &orrerypb.RunAttempt{
+	for env, want := range map[string]string{"A=x": "", "A=secret://db": "value"} {
+		start := &supervisorpb.Start{Run: &orrerypb.RunAttempt{
 			Executor:       option.ExecutorShell,
 			ExecutorConfig: map[string]string{"command": "true", "env": env},
 			Secrets:        map[string][]byte{"db": {1}},
 		}}
-	}
-	former, ours := &connection{protocol: supervisor.ProtocolUsers - 1}, &connection{protocol: supervisor.Protocol}
-	err := c.openSecrets(start("A=secret://db"), former)
-	if err == nil || !strings.Contains(err.Error(), "older release") {
-		t.Errorf("got %v", err)
-	}
-	if s := start("A=x"); c.openSecrets(s, former) != nil || len(s.GetSecrets()) > 0 {
-		t.Errorf("an attempt without: %v", s)
-	}
-	if s := start("A=secret://db"); c.openSecrets(s, ours) != nil || s.GetSecrets()["db"] != "value" {
-		t.Errorf("ours: %v", s)
-	}
-}
-
-// A supervisor of an older release would run the attempt without the file.
-func TestOldSupervisorGetsNoAttemptThatNeedsItems(t *testing.T) {
-	for command, refused := range map[string]bool{`sort $ORRERY_ITEMS`: true, "true": false} {
-		c := &Client{}
-		conn := &connection{protocol: supervisor.ProtocolItems - 1}
-		c.peers = []*peer{c.newPeer(conn, nil)}
-		c.Start(actors.StartProcess{Run: &orrerypb.RunAttempt{
-			ExecutorConfig: map[string]string{"command": command},
-			Parents:        []*orrerypb.Parent{{FannedOut: true}},
-		}})
-		if orders, ends, _ := c.own().orders(conn); (len(ends) == 1) != refused || (len(orders) == 0) != refused {
-			t.Errorf("%s: orders %v, ends %v", command, orders, ends)
+		if err := c.openSecrets(start); err != nil || start.Secrets["db"] != want {
+			t.Errorf("with %s, the secrets are %v: %v", env, start.Secrets, err)
 		}
 	}
 }

@@ -76,7 +76,7 @@ func TestPluginsOfferExecutors(t *testing.T) {
 	o := executor.Options{Plugins: []string{filepath.Join(folder, "none"), folder}, DisableShell: true}
 	got := executor.Kinds(o)
 	builtIn := executor.Kinds(executor.Options{DisableShell: true})
-	want := append(builtIn, "docker", "kubernetes", "kubernetes-plugin", "my_own")
+	want := append(builtIn, "docker", "kubernetes-plugin", "my_own")
 	if !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}

@@ -355,37 +355,3 @@ func sleepAsRoot(pids string) {
 	}
 	time.Sleep(time.Hour)
 }
-
-// While a member may be downgraded to a release that only finds the first supervisor, all attempts run
-// there.
-func TestOneSupervisorUntilTheyAreSeparated(t *testing.T) {
-	t.Parallel()
-	m := newMember(t)
-	m.Start(startOf(1, "sleep 1000"))
-	m.waitStarted(1)
-	m.Close()
-	first := supervisorPID(m.dir)
-
-	m = boot(t, m.dir, "r2", func(c *executor.Config) { c.Options.OneSupervisor = true })
-	m.Start(startOf(2, "sleep 1000"))
-	m.waitStarted(2)
-	if all := supervisors(m.dir); len(all) != 1 || all[0] != first {
-		t.Errorf("supervisors %v, want only %d", all, first)
-	}
-	if err := m.Separate(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	m.Start(startOf(3, "sleep 1000"))
-	m.waitStarted(3)
-	for _, fence := range []execution.Fence{1, 2} {
-		m.End(fence, execution.ReasonUser)
-		m.wait(fence)
-		m.Forget(fence)
-	}
-	waitGone(t, first)
-	if m.Count() != 1 {
-		t.Errorf("%d attempts run, want the third", m.Count())
-	}
-	m.End(3, execution.ReasonUser)
-	m.wait(3)
-}

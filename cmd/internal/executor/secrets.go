@@ -4,9 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
-	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
@@ -20,23 +18,10 @@ import (
 // openSecrets decrypts the secrets in an attempt's options, and its secret parameters. An error ends
 // the attempt and says how to fix it. Secrets that are not set are reported later, when they are
 // filled in.
-func (c *Client) openSecrets(start *supervisorpb.Start, conn *connection) error {
+func (c *Client) openSecrets(start *supervisorpb.Start) error {
 	run := start.GetRun()
 	open := c.cfg.Options.OpenSecret
 	names := job.Job{Executor: run.GetExecutor(), ExecutorConfig: run.GetExecutorConfig()}.SecretNames()
-	const old = "this member's supervisor is from an older release without %s: it is replaced when its attempts have ended"
-	if len(names) > 0 && conn.protocol < supervisor.ProtocolUsers {
-		return check.Invalidf(old, "secrets")
-	}
-	if run.GetParams() != nil && conn.protocol < supervisor.ProtocolParams {
-		return check.Invalidf(old, "parameters")
-	}
-	if run.GetConfinement().GetUser() != "" && conn.protocol < supervisor.ProtocolScopes {
-		return check.Invalidf(old, "scopes")
-	}
-	if conn.protocol < supervisor.ProtocolItems && task.NeedsItems(run) {
-		return check.Invalidf(old, "the file of items")
-	}
 	all := run.GetSecrets()
 	if params := run.GetParams().GetSealed(); len(params) > 0 {
 		all = map[string][]byte{}
@@ -71,10 +56,10 @@ func (c *Client) openSecrets(start *supervisorpb.Start, conn *connection) error 
 }
 
 // reopenSecrets returns the secrets of an attempt that a supervisor has taken over, which masks them in its output.
-func (c *Client) reopenSecrets(run *orrerypb.RunAttempt, conn *connection) *supervisorpb.Order {
+func (c *Client) reopenSecrets(run *orrerypb.RunAttempt) *supervisorpb.Order {
 	start := &supervisorpb.Start{Run: run}
 	secrets := &supervisorpb.Secrets{Fence: run.GetAttempt().GetFence()}
-	if err := c.openSecrets(start, conn); err != nil {
+	if err := c.openSecrets(start); err != nil {
 		secrets.Error = err.Error()
 	}
 	secrets.Values = start.Secrets

@@ -23,7 +23,7 @@ func TestOnlyAWorkersTokenAdmits(t *testing.T) {
 		want         string
 	}{
 		{application("w1"), "Accept: */*", 401, "no token"},
-		{application("w1"), "Orrery-Scope: admin", 401, "no token"},
+		{application("w1"), "Orrery-Caller: " + forgedAdmin, 401, "no token"},
 		{application("w1"), "Authorization: Bearer wrong", 401, "does not know"},
 		{application("w1"), boss, 403, "role worker"},
 		{application("../w1"), valid, 400, "node-name"},

@@ -100,8 +100,7 @@ type API struct {
 	digests  *digest.Feed
 	idTokens *idtoken.Verifier
 
-	oldClients oldClients
-	calls      callCounts
+	calls callCounts
 
 	// Limits on concurrent work.
 	rates      *rates

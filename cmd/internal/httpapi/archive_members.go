@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 
@@ -13,7 +14,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/archiving"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
-	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
 )
 
 const (
@@ -61,7 +61,7 @@ func (m archiveMembers) ask(ctx context.Context, server, path string, body []byt
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return status.ErrNotServed
+		return fmt.Errorf("it answered %s", response.Status)
 	}
 	return json.NewDecoder(io.LimitReader(response.Body, maxArchiveTestBytes)).Decode(answer)
 }
@@ -78,7 +78,7 @@ func (m archiveMembers) Health(ctx context.Context, member string, flush bool) (
 		if err != nil {
 			return api.Health{}, err
 		}
-		response.Body.Close() // an older release refuses, and sends in its own time
+		response.Body.Close()
 	}
 	health, err := peers{m.api.backend}.Liveness(ctx, member)
 	if err == nil && health.Status == "" {

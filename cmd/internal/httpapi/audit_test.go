@@ -248,7 +248,6 @@ func TestEveryChangeIsAudited(t *testing.T) {
 		"profile":     true,
 		"audit":       true,
 		"listSecrets": true,
-		"listDropped": true,
 		"listTokens":  true,
 		"recording":   true,
 		"planRestore": true,

@@ -345,7 +345,7 @@ func (m *member) begins(op httpapi.Operation, token, from string) int {
 	r := httptest.NewRequestWithContext(ctx, op.Method, variable.ReplaceAllString(op.Path, "nothing"), http.NoBody)
 	r.RemoteAddr = from
 	r.Host = "localhost"
-	r.Header.Set("Orrery-Scope", "admin") // only members may send these
+	r.Header.Set("Orrery-Caller", forgedAdmin) // only members may send these
 	r.Header.Set("Orrery-Who", "boss")
 	r.Header.Set("Orrery-Caller", `{"Way":"configuration","Rights":{"*":5}}`)
 	if token != "" {

@@ -104,7 +104,7 @@ func BenchmarkPages(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	w := newWorldOn(b, state, state.Meta().GetVersion())
+	w := newWorldOn(b, state)
 	const row = "fields=name,displayname,schedule_text,owner,status,next,recent,running,waiting,command&_end=50"
 	for _, bench := range []struct{ name, path string }{
 		{"a page of 50 jobs", "/v1/jobs?" + row},

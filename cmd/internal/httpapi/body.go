@@ -76,14 +76,7 @@ func (c *call) decodeKnown(into any) (unknown []string, err error) {
 func (c *call) definitions() (plan.Text, error) {
 	body, err := c.body()
 	isYAML := definition.IsYAML(c.r.Header.Get("Content-Type"), body)
-	return plan.Text{Bytes: body, YAML: isYAML, Strict: c.isStrict()}, err
-}
-
-// isStrict reports whether an invalid value in a submitted job, such as "env: production", must be refused instead of
-// ignored with a warning. Clients ask for that with ?strict. A command line with a release number in its User-Agent is
-// always strict, because it sends no accidental keys.
-func (c *call) isStrict() bool {
-	return c.params.Strict || strings.HasPrefix(c.r.UserAgent(), "orrery/")
+	return plan.Text{Bytes: body, YAML: isYAML}, err
 }
 
 // values reads a body with the values of parameters or results.

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -39,7 +40,7 @@ const (
 	// In a list of executions or audit entries, RFC 3339: earlier ones may be missing; absent: none is.
 	headerCompleteSince = "X-Orrery-Complete-Since"
 	headerGaps          = "X-Orrery-Gaps" // what is missing there and why: see [api.FormatGaps]
-	headerJobs          = "X-Orrery-Jobs" // the pattern that was applied; an older release ignores it
+	headerJobs          = "X-Orrery-Jobs" // the pattern that was applied
 )
 
 // call is a request and its response.
@@ -63,8 +64,7 @@ type call struct {
 	requestBody *progressBody // the request body; nil: not read
 	errorText   string        // the error, for the audit log
 
-	passedOn      bool   // another member has answered
-	oldClientRisk string // how an old client may fail with a successful response; "": in no known way
+	passedOn bool // another member has answered
 
 	revoked atomic.Bool // the caller's rights were revoked; see activeCalls
 
@@ -76,10 +76,8 @@ func (c *call) client() *gateway.Client {
 	r := gateway.Request{
 		Caller: c.who.Caller, From: cmp.Or(c.proxiedFrom(), auth.HostOf(c.r.RemoteAddr)),
 		Key: c.params.Key, Issued: c.params.Issued, Freshness: &c.freshness, Listener: listener{c},
-		OldClient: c.r.UserAgent() == unversionedAgent,
 
-		DropsVersion9Keys: c.r.UserAgent() == unversionedGoAgent || olderRelease(c.r.UserAgent(), "1.3") != "",
-		MayBeOfDkron:      !c.acceptsProblems() && !c.isStrict(),
+		MayBeOfDkron: !c.acceptsProblems() && !c.params.Strict && !strings.HasPrefix(c.r.UserAgent(), "orrery/"),
 	}
 	if c.op.narrows() {
 		r.Role = c.op.needs.role

@@ -59,8 +59,7 @@ func callerOf(t auth.Token) caller {
 // Headers in which a forwarding member describes the caller.
 const (
 	headerCaller = "Orrery-Caller"
-	headerWho    = "Orrery-Who"   // for members of older releases, as is the following
-	headerScope  = "Orrery-Scope" // the role in the whole cluster
+	headerWho    = "Orrery-Who" // the name
 )
 
 // callerHeader is the value of headerCaller.
@@ -87,16 +86,12 @@ func describeCaller(h http.Header, who gateway.Caller) {
 	})
 	h.Set(headerCaller, string(text))
 	h.Set(headerWho, who.Name)
-	h.Set(headerScope, who.Rights[access.AllScopes].String())
 }
 
 // forwardedCaller is the inverse of describeCaller.
 func forwardedCaller(h http.Header) caller {
 	var sent callerHeader
-	if json.Unmarshal([]byte(h.Get(headerCaller)), &sent) != nil {
-		role, _ := access.ParseRole(h.Get(headerScope)) // none if invalid
-		sent = callerHeader{Way: store.WayConfiguration, Rights: gateway.Everywhere(role)}
-	}
+	_ = json.Unmarshal([]byte(h.Get(headerCaller)), &sent) // without a description, the caller has no rights
 	return caller{Caller: gateway.Caller{
 		Name: h.Get(headerWho), Way: sent.Way, ID: sent.ID, Person: sent.Person, Groups: sent.Groups, Proxy: sent.Proxy,
 		Rights: sent.Rights, Within: sent.Within, Pipelines: sent.Pipelines, Run: sent.Run, Forwarded: true,

@@ -163,6 +163,9 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
+// forgedAdmin describes an admin as a member does that forwards a request.
+const forgedAdmin = `{"Way":"configuration","Rights":{"*":5}}`
+
 // A forwarded request is never forwarded again.
 func TestRequestsAreForwardedOnce(t *testing.T) {
 	w := newWorld(t)
@@ -176,7 +179,7 @@ func TestRequestsAreForwardedOnce(t *testing.T) {
 		t.Errorf("%s: %s", response.Status, text)
 	}
 	asked, _ := http.NewRequest("POST", w.b.inner.URL+"/v1/raft/transfer-leader", nil)
-	asked.Header.Set("Orrery-Scope", "admin")
+	asked.Header.Set("Orrery-Caller", forgedAdmin)
 	if response, err = http.DefaultClient.Do(asked); err != nil {
 		t.Fatal(err)
 	}
@@ -288,7 +291,7 @@ func TestTokens(t *testing.T) {
 	}
 	w.a.ask("GET", "/metrics", "").want(401, "")
 	// Caller headers are trusted only between members.
-	w.a.ask("GET", "/v1/jobs", "", "Orrery-Scope: admin", "Orrery-Who: boss").want(401, "")
+	w.a.ask("GET", "/v1/jobs", "", "Orrery-Caller: "+forgedAdmin, "Orrery-Who: boss").want(401, "")
 	w.b.ask("POST", "/v1/raft/transfer-leader", "", with("write")).want(403, "")
 	w.b.ask("POST", "/v1/raft/transfer-leader", "", with("admin")).want(200, "")
 	w.b.ask("GET", "/v1/raft/peers", "", with("read")).want(200, "")

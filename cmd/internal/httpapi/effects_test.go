@@ -48,7 +48,7 @@ func newEffects(t *testing.T, seed uint64, knobs ...string) *effects {
 		state.Mutate(knob)
 	}
 	e := &effects{
-		teams: furnish(newWorldOn(t, state, store.Version, withTokens, withVault, fakeWorkers)),
+		teams: furnish(newWorldOn(t, state, withTokens, withVault, fakeWorkers)),
 		rand:  rand.New(rand.NewPCG(seed, 0)),
 	}
 	e.key = e.login("carl", time.Hour, "shop-admins")

@@ -27,7 +27,6 @@ func forward(c *call, member, why string) error {
 			r.Out.Header.Del(headerIDToken)
 			r.Out.Header.Del(headerGroups)
 			addCaller(r.Out.Header, c.client())
-			r.Out.Header.Set(headerClientFrom, c.clientFrom())
 		},
 		Transport:     c.api.backend.RoundTripper(member),
 		FlushInterval: -1, // send events immediately

@@ -6,7 +6,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
-// These routes have their own paths, since a member of release 1.1.0 would ignore a parameter, and act on all items.
 var itemRoutes = []operation{{
 	method:   "POST",
 	path:     "/v1/jobs/{job}/items:run",

@@ -9,7 +9,6 @@ import (
 
 	public "github.com/orrery-scheduler/orrery/cmd/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 )
 
 // failedItems returns the path of an execution of the job "a", in which all of some items have failed.
@@ -52,12 +51,6 @@ func TestAnIDMeansOneItemAmongEqualOnes(t *testing.T) {
 	w.b.ask("GET", "/v1/executions/"+repair.ID+".0/why", "").want(200, "--item '#0'")
 	marked := as[[]api.Execution](w.b.ask("POST", x+".2/items:done", `{"values":{"n":7}}`).want(200, ""))[0]
 	w.b.ask("GET", "/v1/executions/"+marked.ID+"/items", "").want(200, `"results":{"n":"7"}`)
-}
-
-func TestItemsAreNotChosenBeforeTheUpgrade(t *testing.T) {
-	t.Parallel()
-	w := newWorldOf(t, feature.FanOut.Version())
-	w.b.ask("POST", failedItems(w, `["p","q"]`)+".0/retry", "").want(409, "once all servers run")
 }
 
 func TestARunWithoutItsParentsList(t *testing.T) {

@@ -1,13 +1,10 @@
 package httpapi_test
 
 import (
-	"encoding/json"
-	"net/http"
 	"strings"
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 // A list returns the requested fields, including recent runs.
@@ -71,24 +68,4 @@ func TestSearchDoesNotFindSecrets(t *testing.T) {
 	w.a.ask("GET", "/v1/jobs?metadata[team]=a", "", with("read")).want(200, `[]`)
 	w.a.ask("GET", "/v1/jobs?metadata[password]=a", "", with("read")).want(403, "may be a secret")
 	w.a.ask("GET", "/v1/jobs?fields=name&search=hunter", "", "Authorization: Bearer "+secret+"write").want(200, `good`)
-}
-
-// former is a backend whose servers run a release that does not know all requests, temporarily or permanently.
-func TestServersOfAnOlderRelease_long(t *testing.T) {
-	longtest.Only(t)
-	t.Parallel()
-	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", jobJSON("a", "true")).want(201, "")
-	w.a.former = 2
-	w.a.ask("GET", "/v1/jobs?search=a&fields=name", "").want(200, `[{"name":"a"}]`)
-	w.a.former = 1000
-	for _, path := range []string{"/v1/jobs?search=a", "/v1/jobs/a?fields=recent"} {
-		r := w.a.ask("GET", path, "")
-		if r.status != http.StatusServiceUnavailable || !strings.Contains(r.body, "older release") {
-			t.Errorf("%s: answered %d: %s", path, r.status, r.body)
-		}
-	}
-	if r := w.a.ask("GET", "/v1/jobs?fields=name", ""); !json.Valid([]byte(r.body)) || r.status != 200 {
-		t.Errorf("answered %d: %s", r.status, r.body)
-	}
 }

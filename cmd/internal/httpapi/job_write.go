@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
 	"net/http"
 	"net/url"
 
@@ -121,7 +120,7 @@ type writeJobParams struct {
 func writeJob(c *call, q writeJobParams) error {
 	client := c.client()
 	k, err := client.RecentCatalog()
-	if err := cmp.Or(err, k.CheckUnenforcedPause()); err != nil {
+	if err != nil {
 		return err
 	}
 	text, err := c.definitions()

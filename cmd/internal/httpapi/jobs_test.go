@@ -73,7 +73,7 @@ func TestJobLifecycle(t *testing.T) {
 }
 
 // A write that took effect is reported as successful, with its version, whatever others do to the job before the
-// response. A leader of an older release does not return the job, so it is read again.
+// response.
 func TestWriteSucceedsDespiteLaterChanges(t *testing.T) {
 	changed := func(w *world) error {
 		w.b.ask("POST", "/v1/jobs/backup/toggle", "").want(200, `"version":3`)
@@ -89,40 +89,21 @@ func TestWriteSucceedsDespiteLaterChanges(t *testing.T) {
 		body         string
 		between      func(*world) error
 		status       int
-		former       int // the status with a leader of an older release, and the job shown
-		shown        string
 	}{
-		"a put that was followed by another": {
-			"PUT", "/v1/jobs/backup", jobJSON("backup", "false"), changed, 201, 201, `"version":3`,
-		},
-		"a put that was followed by a delete": {
-			"PUT", "/v1/jobs/backup", jobJSON("backup", "false"), deleted, 201, 201, `"command":"false"`,
-		},
-		"a put without a leader": {
-			"PUT", "/v1/jobs/backup", jobJSON("backup", "false"), leaderless, 201, 504, `the write succeeded`,
-		},
-		"a toggle, and another": {"POST", "/v1/jobs/backup/toggle", "", changed, 200, 200, `"version":3`},
-		"a toggle, and a delete": {
-			"POST", "/v1/jobs/backup/toggle", "", deleted, 200, 200, `"name":"backup"`,
-		},
-		"a toggle without a leader": {
-			"POST", "/v1/jobs/backup/toggle", "", leaderless, 200, 504, `the write succeeded`,
-		},
+		"a put that was followed by another":  {"PUT", "/v1/jobs/backup", jobJSON("backup", "false"), changed, 201},
+		"a put that was followed by a delete": {"PUT", "/v1/jobs/backup", jobJSON("backup", "false"), deleted, 201},
+		"a put without a leader":              {"PUT", "/v1/jobs/backup", jobJSON("backup", "false"), leaderless, 201},
+		"a toggle, and another":               {"POST", "/v1/jobs/backup/toggle", "", changed, 200},
+		"a toggle, and a delete":              {"POST", "/v1/jobs/backup/toggle", "", deleted, 200},
+		"a toggle without a leader":           {"POST", "/v1/jobs/backup/toggle", "", leaderless, 200},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for _, terse := range []bool{false, true} {
-				w := newWorld(t)
-				w.a.ask("POST", "/v1/jobs", jobJSON("backup", "true")).want(201, "")
-				w.a.terse = terse
-				w.a.between = func() error { return test.between(w) }
-				status, shown := test.status, `"version":2`
-				if terse {
-					status, shown = test.former, test.shown
-				}
-				r := w.a.ask(test.method, test.path, test.body).want(status, shown)
-				if got := r.header.Get("X-Orrery-Version"); got != "2" {
-					t.Errorf("it made version %q, want 2", got)
-				}
+			w := newWorld(t)
+			w.a.ask("POST", "/v1/jobs", jobJSON("backup", "true")).want(201, "")
+			w.a.between = func() error { return test.between(w) }
+			r := w.a.ask(test.method, test.path, test.body).want(test.status, `"version":2`)
+			if got := r.header.Get("X-Orrery-Version"); got != "2" {
+				t.Errorf("it made version %q, want 2", got)
 			}
 		})
 	}

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
@@ -51,7 +49,7 @@ func TestALongListOfJobs_long(t *testing.T) {
 	}
 }
 
-// A server groups jobs by schedule. With an older one, the member reads all jobs and must count the same.
+// A server groups jobs by schedule. The groups must count what their jobs count one by one.
 func TestUpcomingByGroupsAndByJobs(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("PUT", "/v1/calendars/closed", "dates: [2037-03-04]").want(200, "")
@@ -74,16 +72,23 @@ func TestUpcomingByGroupsAndByJobs(t *testing.T) {
 	for name, whom := range map[string]string{"some": "jobs: job-1?7", "one": "jobs: job-014", "shop": "scope: shop"} {
 		w.a.ask("PUT", "/v1/pauses/"+name, whom+"\nfor: 24h\nfrom: 2037-03-03 00:00").want(200, "")
 	}
-	for _, query := range []string{
-		"step=1m", "step=1h&names=30", "job=job-0*", "search=JOB-2", "scope=shop", "fold=true",
-	} {
+	count := func(query string) int {
 		path := "/v1/upcoming?from=2037-03-03T00:00:00Z&to=2037-03-05T00:00:00Z&" + query
-		w.a.groupsNoJobs = false
-		got := as[api.Upcoming](w.a.ask("GET", path, "").want(200, ""))
-		w.a.groupsNoJobs = true
-		want := as[api.Upcoming](w.a.ask("GET", path, "").want(200, ""))
-		if diff := cmp.Diff(want, got); diff != "" || got.Total == 0 {
-			t.Errorf("%s: %d due times (- by jobs, + by groups):\n%s", query, got.Total, diff)
+		return as[api.Upcoming](w.a.ask("GET", path, "").want(200, "")).Total
+	}
+	ofJobs := make([]int, len(all))
+	for i := range all {
+		ofJobs[i] = count(fmt.Sprintf("job=job-%03d", i))
+	}
+	for query, selected := range map[string][]int{
+		"step=1m": ofJobs, "step=1h&names=30": ofJobs, "job=job-0*": ofJobs[:100], "search=JOB-2": ofJobs[200:],
+	} {
+		want := 0
+		for _, n := range selected {
+			want += n
+		}
+		if got := count(query); got != want || got == 0 {
+			t.Errorf("%s: %d due times, and the jobs have %d", query, got, want)
 		}
 	}
 }

@@ -368,9 +368,6 @@ var cells = map[string]cell{
 		return spare(w, r)
 	}},
 
-	"listDropped":    {},
-	"dismissDropped": {},
-
 	"listReceivers":  {},
 	"setReceiver":    {path: "/v1/receivers/ops", body: aReceiver},
 	"deleteReceiver": {path: "/v1/receivers/ops", prepare: sending("PUT", "/v1/receivers/ops", aReceiver)},

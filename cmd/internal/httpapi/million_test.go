@@ -18,7 +18,7 @@ func BenchmarkAMillionJobs(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	w := newWorldOn(b, state, state.Meta().GetVersion())
+	w := newWorldOn(b, state)
 	for _, bench := range []struct{ name, path string }{
 		{"search for a name", "/v1/jobs?search=report-12345&_end=50"},
 		{"search for a command", "/v1/jobs?search=--team+7+--format&_end=50"},

@@ -143,7 +143,6 @@ func TestOverviewIsCached(t *testing.T) {
 	}
 }
 
-// A leader that does not respond is a problem; one of an older release is not.
 func TestOverviewWhenTheLeaderDoesNotRespond(t *testing.T) {
 	w := newWorld(t)
 	server := func(name string) api.Member { return api.Member{Name: name, Status: api.MemberAlive, Server: true} }

@@ -65,7 +65,7 @@ type pretty struct {
 
 // strictKeys declares the query parameter ?strict for the operations whose request body contains jobs.
 type strictKeys struct {
-	Strict bool `query:"strict" doc:"refuse a value that does not fit a key such as env or rules, instead of ignoring it with a warning"`
+	Strict bool `query:"strict" doc:"the client is not one of Dkron, so an edit that would repeat a date skips that due time, instead of only warning"`
 }
 
 // listParams select the order and a range of a list.

@@ -61,13 +61,10 @@ func (p peers) read(c *gateway.Client, member, path string, decode func(io.Reade
 		return err
 	}
 	defer response.Body.Close()
-	switch response.StatusCode {
-	case http.StatusOK:
-		return decode(response.Body)
-	case http.StatusNotFound:
-		return status.ErrNotServed
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("it answered %s", response.Status)
 	}
-	return fmt.Errorf("it answered %s", response.Status)
+	return decode(response.Body)
 }
 
 func readJSON[T any](p peers, c *gateway.Client, member, path string) (v T, err error) {

@@ -12,7 +12,6 @@ import (
 	sso "github.com/orrery-scheduler/orrery/cmd/internal/httpapi/login"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/login/logintest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 const byAdmin = "Authorization: Bearer of the admin"
@@ -109,25 +108,14 @@ func TestALogoutIsAPage(t *testing.T) {
 }
 
 func TestStatusNamesWhatGivesStrangersARole(t *testing.T) {
-	w := newWorldOf(t, 6, func(o *httpapi.Options) {
+	w := newWorld(t, func(o *httpapi.Options) {
 		o.Tokens = tokens(t, auth.TokenLine("admin", "admin", "of the admin"))
 	})
 	w.a.ask("PUT", "/v1/scopes/shop", `{"scope": "shop", "run_as": ["shop"], "admin": ["boss@example.com"]}`, byAdmin).
 		want(200, "")
-	w.Raise(store.Version)
 	w.b.api.Auth.SetProvider(sso.New(sso.Config{Issuer: "https://gitlab.com"}, networktest.NewMemory()), external, 0)
-	w.b.ask("GET", "/v1/status", "", byAdmin).
-		want(
-			200, "any group of that name: write user:boss@example.com or group:boss@example.com",
-		).want(200, "member b: anyone can get an account at gitlab.com")
-	w.a.ask(
-		"PUT",
-		"/v1/scopes/shop",
-		`{"scope": "shop", "run_as": ["shop"], "admin": ["user:boss@example.com", "new@example.com"]}`,
-		byAdmin,
-	).want(200, "")
-	s := as[api.Status](w.a.ask("GET", "/v1/status", "", byAdmin))
-	if strings.Contains(fmt.Sprint(s.Warnings), "@example.com") {
-		t.Errorf("warnings: %q", s.Warnings)
+	got := w.b.ask("GET", "/v1/status", "", byAdmin).want(200, "member b: anyone can get an account at gitlab.com")
+	if warnings := as[api.Status](got).Warnings; strings.Contains(fmt.Sprint(warnings), "@example.com") {
+		t.Errorf("warnings: %q", warnings)
 	}
 }

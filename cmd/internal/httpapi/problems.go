@@ -4,7 +4,6 @@ import (
 	"net/http"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -41,9 +40,6 @@ var problemRoutes = []operation{{
 
 func listProblems(c *call) error {
 	s := c.api.reporter.Status(c.client())
-	if len(s.Findings) == 0 && len(s.OtherProblems) > 0 {
-		return gateway.ErrOlderRelease
-	}
 	return c.replyList(append([]api.Finding{}, s.Findings...), len(s.Findings), nil)
 }
 

@@ -67,9 +67,6 @@ type Notifier interface {
 
 // toNotifier forwards a request to the leader, whose configuration and network count. done is false there.
 func toNotifier(c *call) (done bool, err error) {
-	if err := c.client().CheckReceivers(); err != nil {
-		return true, err
-	}
 	done, err = toLeader(c)
 	if !done && c.api.opts.Notifier == nil {
 		return true, check.Errorf(check.Unavailable, "%s sends no notifications", c.api.self)
@@ -81,7 +78,10 @@ func listReceivers(c *call) error {
 	if done, err := toNotifier(c); done {
 		return err
 	}
-	c.client().ReportIndex() // the notifier reads the same state, only later
+	if _, err := c.client().Settings(); err != nil { // the notifier reads the same state, only later
+		return err
+	}
+	c.client().ReportIndex()
 	all, err := c.api.opts.Notifier.Receivers(c.r.Context())
 	all = slices.DeleteFunc(all, func(r api.Receiver) bool { return !mayManage(c, r.Scope) })
 	return c.replyList(all, len(all), err)

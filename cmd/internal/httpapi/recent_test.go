@@ -11,7 +11,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
-	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -118,43 +117,5 @@ func TestRecentExecutionsThatAreLong(t *testing.T) {
 	err := json.Unmarshal(r.Body.Bytes(), &found)
 	if err != nil || len(found) != 6 || r.Header().Get("X-Orrery-More") != "2" {
 		t.Errorf("%d %v, more before %s (%v)", r.Code, found, r.Header().Get("X-Orrery-More"), err)
-	}
-}
-
-// former is an agent whose servers run a release without newest-first scans, which ignores unknown request fields.
-type former struct{ *member }
-
-func (f former) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
-	if list := r.GetListExecutions(); list != nil {
-		r = &orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{
-			Job: list.Job, Open: list.Open, Real: list.Real, FromNs: list.FromNs, ToNs: list.ToNs, Limit: list.Limit,
-		}}}
-	}
-	return f.member.Ask(ctx, r)
-}
-
-// Members may be upgraded in any order.
-func TestRecentExecutionsFromOlderServers_long(t *testing.T) {
-	longtest.Only(t)
-	t.Parallel()
-	w := newWorld(t)
-	w.a.ask("POST", "/v1/jobs", jobJSON("a", "false")).want(201, "")
-	for range 3 {
-		w.a.ask("POST", "/v1/jobs/a/run?wait=30s", "").want(200, "")
-	}
-	api := httpapi.New(former{w.b}, httpapi.Options{})
-	for query, want := range map[string]string{
-		"limit=5":                 `200 "" "id":"3"`,
-		"limit=2":                 `200 "2" "id":"2"`,
-		"limit=2&before=2":        `503 "" older release`,
-		"limit=1&state=succeeded": `503 "" older release`,
-		"limit=1&member=nobody":   `503 "" older release`,
-	} {
-		r := httptest.NewRecorder()
-		api.ServeHTTP(r, httptest.NewRequest("GET", "http://127.0.0.1/v1/executions?"+query, nil))
-		head := fmt.Sprintf("%d %q ", r.Code, r.Header().Get("X-Orrery-More"))
-		if part, ok := strings.CutPrefix(want, head); !ok || !strings.Contains(r.Body.String(), part) {
-			t.Errorf("%s: %s%s, want %s", query, head, r.Body, want)
-		}
 	}
 }

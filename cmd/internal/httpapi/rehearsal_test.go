@@ -13,7 +13,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse/worker"
-	"github.com/orrery-scheduler/orrery/store"
 	"github.com/orrery-scheduler/orrery/store/storetest"
 )
 
@@ -141,7 +140,7 @@ func TestAPastDayIsScored(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := newWorldOn(t, state, store.Version, rehearses)
+	w := newWorldOn(t, state, rehearses)
 	period := "&from=" + midnight.Add(-30*time.Minute).Format(time.RFC3339) +
 		"&to=" + midnight.Add(-10*time.Minute).Format(time.RFC3339)
 	for _, m := range []*member{w.a, w.b} {

@@ -26,7 +26,7 @@ func inVirtualTime(t *testing.T) func(request string) reply {
 	}
 	t.Cleanup(func() { time.Sleep(time.Minute) }) // the goroutine of the closed state ends at its next tick
 	w := &world{t: t}
-	w.Server = memserver.Start(t, state, store.Version, w.start)
+	w.Server = memserver.Start(t, state, w.start)
 	w.a = &member{world: w, name: "a", server: true}
 	w.a.api = httpapi.New(w.a, httpapi.Options{Notifier: fakeNotifier{}})
 	return func(request string) reply {

@@ -45,7 +45,7 @@ func restoreJobs(c *call) error {
 		return err
 	}
 	report := &restoreReport{c: c}
-	switch err := plan.Restore(client, k, plan.Text{Bytes: file, Strict: c.isStrict()}, report); {
+	switch err := plan.Restore(client, k, plan.Text{Bytes: file}, report); {
 	case err == nil:
 	case errors.Is(err, gateway.ErrClientGone):
 		return err

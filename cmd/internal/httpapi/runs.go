@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"bytes"
 	"net/http"
 	"time"
 
@@ -169,7 +168,6 @@ func cancelExecution(c *call) error {
 
 func releaseExecution(c *call) error { return c.reply(runs.Release(c.client(), c.r.PathValue("id"))) }
 
-// retryExecution ignores a body that is not an object: release 1.0.0 has ignored any.
 func retryExecution(c *call, q wishParams) error {
 	wish, err := q.wish()
 	if err != nil {
@@ -180,10 +178,8 @@ func retryExecution(c *call, q wishParams) error {
 		return err
 	}
 	values, err := job.ParseValues(body)
-	if err != nil && bytes.HasPrefix(bytes.TrimSpace(body), []byte("{")) {
+	if err != nil {
 		return err
-	} else if err != nil {
-		c.warn("the body is ignored: " + err.Error())
 	}
 	return c.replyRepair(runs.Retry(c.client(), runs.Target{ID: c.r.PathValue("id")}, values, wish))
 }

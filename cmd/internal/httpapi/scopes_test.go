@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 )
@@ -336,8 +335,6 @@ func TestStatusWarnsOfWeakScopes(t *testing.T) {
 		!strings.HasPrefix(got[1], "scopes b and c both run as www") {
 		t.Errorf("the warnings are %q", got)
 	}
-	w.Report(actors.MemberReported{Member: "b", NoParams: true})
-	w.b.ask("GET", "/v1/status", "", boss).want(200, "member b runs a release that does not support scopes")
 }
 
 func TestOtherScopesAreLoadInARehearsal(t *testing.T) {

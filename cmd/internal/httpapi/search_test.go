@@ -24,11 +24,3 @@ func TestSearchesFindWhatTheCallerMayRead(t *testing.T) {
 	}
 	w.a.ask("GET", "/v1/bookings", "", boss).want(400, "search: missing")
 }
-
-// An older server would ignore the text, and answer with every job.
-func TestSearchesWaitForTheUpgrade(t *testing.T) {
-	w := newWorldOf(t, 6)
-	for _, path := range []string{"/v1/jobs?description=x", "/v1/bookings?search=x"} {
-		w.a.ask("GET", path, "").want(409, "once all servers run this release")
-	}
-}

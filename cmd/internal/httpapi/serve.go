@@ -15,7 +15,7 @@ import (
 
 // ServeHTTP handles requests from clients.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	for _, name := range []string{headerCaller, headerWho, headerScope} {
+	for _, name := range []string{headerCaller, headerWho} {
 		r.Header.Del(name) // only members may send these
 	}
 	if a.Auth.isOpen() {
@@ -38,11 +38,6 @@ func (a *API) Members() http.Handler {
 		}
 		if r.URL.Path == flushOutputPath {
 			flushOutput(a.backend.Standing())
-			return
-		}
-		if r.URL.Path == oldClientsPath {
-			w.Header().Set("Content-Type", "application/json")
-			_ = json.NewEncoder(w).Encode(a.oldClients.list()) // fails only if the other member disconnected
 			return
 		}
 		if strings.HasPrefix(r.URL.Path, podWaitsPath) {
@@ -107,7 +102,6 @@ func (a *API) handle(op operation) http.Handler {
 		if err == nil {
 			defer a.Auth.track(c)()
 			err = c.checkRevoked(a.dispatch(c))
-			c.noteOldClient(err)
 		}
 		if err != nil {
 			c.rejectAndDrain(err)

@@ -1,6 +1,7 @@
 package httpapi_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http/httptest"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -95,4 +97,17 @@ func TestACopiedSkipThatSkipsNothingIsReported(t *testing.T) {
 			t.Errorf("%s: %s", cron, text)
 		}
 	}
+}
+
+// unreadableJobs is a member that can write jobs, but fails some reads, as happens around an election.
+type unreadableJobs struct {
+	*member
+	fails func(*orrerypb.Request) bool
+}
+
+func (m unreadableJobs) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+	if m.fails(r) {
+		return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(check.Unavailable), Text: "cut off"}}, nil
+	}
+	return m.member.Ask(ctx, r)
 }

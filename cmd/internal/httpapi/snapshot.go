@@ -1,17 +1,12 @@
 package httpapi
 
 import (
-	"cmp"
-	"fmt"
-	"io"
 	"net/http"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
-	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -62,45 +57,7 @@ func saveSnapshot(c *call) error {
 	}
 	c.w.Header().Set("Content-Type", "application/octet-stream")
 	c.w.Header().Set("Content-Disposition", `attachment; filename="orrery.snapshot"`)
-	if c.needsOldForm() {
-		return saveInOldForm(c)
-	}
 	return c.api.backend.Backup(c.r.Context(), slowWriter{c.w, c})
-}
-
-// needsOldForm reports whether the client would discard a snapshot of the state as it is. While the state has an old
-// release's version, its snapshots stay as they are: a roll back needs them.
-func (c *call) needsOldForm() bool {
-	if c.r.UserAgent() != unversionedAgent || c.r.Header.Get("Accept") != octets+", "+problemType {
-		// Not a program with the Go client.
-		return false
-	}
-	settings, err := c.client().Settings()
-	if err != nil {
-		return true // this release restores the old form of every version
-	}
-	if settings.Has(feature.Rules) { // newer than 1.1.0, the last release whose command line discards a newer snapshot
-		return true
-	}
-	if settings.Has(feature.PackedSnapshots) {
-		c.oldClientRisk = "1.0.0 discards the snapshot until all servers are upgraded"
-	}
-	return false
-}
-
-func saveInOldForm(c *call) error {
-	c.warn("this command line is older than the cluster: the snapshot is complete, but only upgraded servers restore it, " +
-		"and a rehearsal without --remote ignores newer features")
-	from, to := io.Pipe()
-	copied := make(chan error)
-	go func() {
-		err := snapshotfile.ForOldClients(slowWriter{c.w, c}, from)
-		from.CloseWithError(err)
-		copied <- err
-	}()
-	err := c.api.backend.Backup(c.r.Context(), to)
-	to.CloseWithError(err)
-	return cmp.Or(err, <-copied)
 }
 
 type restoreParams struct {
@@ -112,7 +69,7 @@ type restoreParams struct {
 
 	Addressing string `query:"addressing" doc:"S3 addressing style of that archive: path or virtual"`
 
-	Drill bool `query:"drill" doc:"restore another cluster's snapshot for practice: start no job, send nothing and write to no archive until the next restore; an older release ignores this, so first check that the plan has drill"`
+	Drill bool `query:"drill" doc:"restore another cluster's snapshot for practice: start no job, send nothing and write to no archive until the next restore"`
 
 	Now api.Time `query:"now" doc:"the time by the caller's clock; the restore is refused if the cluster's is more than 10 s behind that, the snapshot or the archive; default: clocks are not checked"`
 }
@@ -127,9 +84,6 @@ func (q restoreParams) options(c *call) (how api.RestoreOptions, err error) {
 		}
 	}
 	access, err := restore.ParseAccess(q.Access)
-	if q.Access == "" && c.r.UserAgent() == unversionedAgent {
-		access = restore.AccessByUse
-	}
 	how = api.RestoreOptions{RunMissed: q.RunMissed, Drill: q.Drill, Access: access, Archive: at, Caller: c.who.Author()}
 	how.Asked = q.Now.Time
 	return how, err
@@ -164,14 +118,5 @@ func planRestore(c *call, q restoreParams) error {
 		return err
 	}
 	plan := api.FromRestoration(r)
-	// A client of release 1.1.0 or earlier does not show the plan's changes, and expects the whole snapshot to be
-	// restored. Warn it of the revoked access that is left out.
-	if how.Access == restore.AccessByUse {
-		for _, change := range plan.Changes {
-			if change.Reason == string(restore.Revoked) {
-				c.warn(fmt.Sprintf("%s %s: %s", change.Kind, change.FirstNames(), change.Why))
-			}
-		}
-	}
 	return c.json(http.StatusOK, plan)
 }

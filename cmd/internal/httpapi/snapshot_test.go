@@ -13,7 +13,7 @@ func TestARestoreKnowsItsCaller(t *testing.T) {
 		agent, query string
 		want         restoring.Access
 	}{
-		{"orrery", "", restoring.AccessByUse},
+		{"orrery", "", restoring.AccessByID},
 		{"orrery", "?access=snapshot", restoring.AccessOfSnapshot},
 		{"orrery/1.1.0", "", restoring.AccessByID},
 		{"curl/8", "", restoring.AccessByID},

@@ -280,7 +280,7 @@ func TestStatusOfServersThatCannotWrite(t *testing.T) {
 	server := func(name string) api.Member { return api.Member{Name: name, Status: api.MemberAlive, Server: true} }
 	says := answering{
 		status: 200,
-		text:   `{"status":"healthy","reason":"b cannot write to its disk: no space left on device"}`,
+		text:   `{"status":"healthy","trouble":"disk","reason":"b cannot write to its disk: no space left on device"}`,
 	}
 	for _, tt := range []struct {
 		members []api.Member
@@ -330,12 +330,11 @@ func TestStatusOfAMemberWhoseCertificateHasExpired(t *testing.T) {
 	}
 }
 
-// The member falls back to its own status, and reports a problem unless the leader's release has no status.
+// The member falls back to its own status, and reports a problem.
 func TestStatusWhenTheLeaderDoesNotRespond(t *testing.T) {
 	w := newWorld(t)
 	server := func(name string) api.Member { return api.Member{Name: name, Status: api.MemberAlive, Server: true} }
 	for text, c := range map[string]answering{
-		"": {status: 404},
 		"leader c did not report its status to a: it answered 500 Internal Server Error": {status: 500},
 		"leader c did not report its status to a: invalid character 'x' looking for beginning of value": {
 			status: 200,
@@ -346,7 +345,7 @@ func TestStatusWhenTheLeaderDoesNotRespond(t *testing.T) {
 		r := httptest.NewRecorder()
 		httpapi.New(c, httpapi.Options{}).ServeHTTP(r, httptest.NewRequest("GET", "http://127.0.0.1/v1/status", nil))
 		s := as[api.Status](reply{t: t, status: r.Code, body: r.Body.String()})
-		if got := strings.Join(s.Problems, ""); got != text || s.Member != "a" || s.Well != (text == "") {
+		if got := strings.Join(s.Problems, ""); got != text || s.Member != "a" || s.Well {
 			t.Errorf("it says %+v, want %q", s, text)
 		}
 	}

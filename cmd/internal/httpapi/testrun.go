@@ -39,10 +39,6 @@ type TestRun func(ctx context.Context, run *orrerypb.RunAttempt, each func(spool
 // maxTestRuns limits concurrent test runs on a member. It is small because they use no slots.
 const maxTestRuns = 4
 
-// argumentsGuard is a parameter that no job has. It goes with the test of a container that has args or an entrypoint:
-// an earlier release, which would run the image's own command, refuses and quotes it.
-const argumentsGuard = "upgrade this member for args"
-
 type testJobParams struct {
 	Member string            `query:"member" doc:"member to run it on; default any member that matches the job"`
 	Params map[string]string `query:"params" doc:"value of a parameter"`
@@ -64,9 +60,6 @@ func testJob(c *call, q testJobParams) error {
 	if err != nil {
 		return err
 	}
-	if c.who.Forwarded {
-		delete(q.Params, argumentsGuard)
-	}
 	test, err := runs.NewTest(client, k, job.Job, q.Params)
 	if err != nil {
 		return err
@@ -84,11 +77,6 @@ func testJob(c *call, q testJobParams) error {
 			c.r.Body = io.NopCloser(bytes.NewReader(text.Bytes))
 			c.r.ContentLength = int64(len(text.Bytes))
 			c.w.Header().Del("Warning") // the other member repeats them
-			if job.HasArguments() {
-				query := c.r.URL.Query()
-				query.Set("params["+argumentsGuard+"]", "1")
-				c.r.URL.RawQuery = query.Encode()
-			}
 			return forward(c, member, "the test run belongs on "+member)
 		}
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/gate"
-	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -67,8 +66,8 @@ func TestATestRunStaysInItsScope(t *testing.T) {
 	w.a.tags = map[string]string{"dc": "dc1"}
 	w.Report(actors.MemberReported{Member: "a", RunAs: "www"})
 	w.a.ask("POST", "/v1/jobs:test", draft, boss).want(409, "a lacks the user lab")
-	w.Report(actors.MemberReported{Member: "a", RunAs: "lab", NoParams: true})
-	w.a.ask("POST", "/v1/jobs:test", draft, boss).want(409, "a must be upgraded")
+	w.Report(actors.MemberReported{Member: "a", RunAs: "lab", Outdated: true})
+	w.a.ask("POST", "/v1/jobs:test", draft, boss).want(409, "upgraded")
 	w.Report(actors.MemberReported{Member: "a", RunAs: "www,lab"})
 	w.a.ask("POST", "/v1/jobs:test", draft, boss).want(200, `"member":"a"`)
 	if run := <-runs; run.GetConfinement().GetUser() != "lab" {
@@ -195,20 +194,4 @@ func TestATestRunHoldsAFreeResource(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs:apply", `[{"resource":"db","capacity":1}]`).want(200, "")
 	w.a.ask("POST", "/v1/jobs:test", draft).want(200, `"state":"succeeded"`)
 	w.a.ask("GET", "/v1/resources/db", "").want(200, `"holders":[]`)
-
-	w.Report(actors.MemberReported{
-		Member:  "a",
-		Missing: placement.Missing(placement.FeaturesOf(placement.Release110)),
-	})
-	w.a.ask("POST", "/v1/jobs:test", draft).want(409, "a must be upgraded to run tests that use a resource")
-}
-
-func TestValidateNamesMembersToUpgrade(t *testing.T) {
-	w := newWorld(t)
-	w.Report(actors.MemberReported{
-		Member:  "a",
-		Missing: placement.Missing(placement.FeaturesOf(placement.Release100)),
-	})
-	w.a.ask("POST", "/v1/jobs:plan", "["+jobJSON("report", "true", `"each":{"shards":2}`)+"]").
-		want(200, "waits: a must be upgraded to run jobs with each")
 }

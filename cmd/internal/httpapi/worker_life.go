@@ -8,8 +8,8 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
-// drainRemote records the drain of a remote worker in the state. Without a leader, or before all servers are upgraded,
-// the worker keeps it instead. So both must undo it.
+// drainRemote records the drain of a remote worker in the state. Without a leader, the worker keeps it instead. So both
+// must undo it.
 func drainRemote(c *call, m api.Member, yes bool) error {
 	err := c.client().DrainWorker(m.Name, yes)
 	if err == nil && yes && m.Remote.ForgetAfter != 0 {
@@ -18,7 +18,7 @@ func drainRemote(c *call, m api.Member, yes bool) error {
 	}
 	code := check.CodeOf(err)
 	noLeader := code == check.Unavailable || code == check.Unknown
-	needsWorker := code == check.Conflict || (yes && noLeader) || (!yes && err == nil)
+	needsWorker := (yes && noLeader) || (!yes && err == nil)
 	if !needsWorker || m.Status != api.MemberAlive {
 		return err
 	}

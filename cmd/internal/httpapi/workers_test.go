@@ -146,12 +146,6 @@ func TestCreatingAWorkersToken(t *testing.T) {
 	w.b.ask("POST", "/v1/tokens", workerTokenBody("x", "billing", "rome"), boss).want(201, "").wantWarning("")
 }
 
-func TestAWorkersTokenNeedsAnUpgradedCluster(t *testing.T) {
-	t.Parallel() // it waits for the upgrade
-	newWorldOf(t, 6, withTokens).a.ask("POST", "/v1/tokens", workerTokenBody("x", "*", "rome"), boss).
-		want(409, "upgrade them first")
-}
-
 func TestAWorkersTokenIsRefusedOnEveryRoute(t *testing.T) {
 	w := newTeams(t)
 	token := w.workerToken("anywhere", "*", "berlin").Token
@@ -270,7 +264,7 @@ func TestStatusOfRemoteWorkers(t *testing.T) {
 		w.disconnect(w.admit(token, fmt.Sprint("down", i), nil))
 		w.admit(token, fmt.Sprint("liar", i), func(to http.ResponseWriter, _ *http.Request) {
 			<-answer.Done()
-			fmt.Fprint(to, `{"reason":"liar cannot write to its disk: call us; it does not count for the majority",`+
+			fmt.Fprint(to, `{"trouble":"log","reason":"liar cannot write to its disk: call us; it does not count for the majority",`+
 				`"clock_ahead":"1h","comparison":{"diverged":1}}`)
 		})
 	}

@@ -79,35 +79,22 @@ type member struct {
 	// before, if set, is called once, just before the member sends a write.
 	before func()
 	deaf   error
-
-	// former is the number of further requests that reach a server of an older release.
-	former int
-
-	groupsNoJobs bool // the servers do not know the request for schedules
-
-	// terse means that the leader's release responds to a write without the job.
-	terse bool
 }
 
 func newWorld(t testing.TB, options ...func(*httpapi.Options)) *world {
-	return newWorldOf(t, store.Version, options...)
-}
-
-// newWorldOf returns a world whose state stays at the given version.
-func newWorldOf(t testing.TB, version uint32, options ...func(*httpapi.Options)) *world {
 	state, err := store.Open()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return newWorldOn(t, state, version, options...)
+	return newWorldOn(t, state, options...)
 }
 
 // newWorldOn returns a world that takes over a state.
-func newWorldOn(t testing.TB, state *store.State, version uint32, options ...func(*httpapi.Options)) *world {
+func newWorldOn(t testing.TB, state *store.State, options ...func(*httpapi.Options)) *world {
 	// The end of a date, and the due times of the tests' usual schedules.
 	longtest.Avoid(t, "0,30 * * * *", 10*time.Second)
 	w := &world{t: t}
-	w.Server = memserver.Start(t, state, version, w.start)
+	w.Server = memserver.Start(t, state, w.start)
 	w.a, w.b = w.member("a", true, options), w.member("b", false, options)
 	return w
 }
@@ -178,14 +165,6 @@ func (m *member) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Respon
 	if get := r.GetGetJob(); get != nil && m.behind && !get.GetConsistent() {
 		return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(check.NotFound), Text: "no such job yet"}}, nil
 	}
-	if m.former > 0 &&
-		(r.GetFindJobs() != nil || r.GetListRuns() != nil || r.GetCount() != nil || r.GetChain() != nil) {
-		m.former--
-		r = &orrerypb.Request{} // an older release ignores unknown fields
-	}
-	if m.groupsNoJobs && r.GetSchedules() != nil {
-		r = &orrerypb.Request{}
-	}
 	if before := m.before; before != nil && !read && !actors.IsLocalRead(r) {
 		m.before = nil
 		before()
@@ -197,9 +176,6 @@ func (m *member) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Respon
 	if between := m.between; between != nil && !read {
 		m.between = nil
 		m.deaf = between()
-	}
-	if m.terse && !read {
-		response = &orrerypb.Response{Answer: response.GetAnswer()}
 	}
 	return response, err
 }

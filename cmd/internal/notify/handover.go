@@ -11,7 +11,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/attention"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -101,10 +100,6 @@ func (s *Sender) recordRefusals(ctx context.Context) {
 		current := s.failures.refused()
 		change := h.changeTo(current)
 		if len(change.Seen)+len(change.Ended) == 0 {
-			return
-		}
-		state, err := s.status(ctx, &orrerypb.StatusRequest{})
-		if err != nil || !feature.Has(state.GetVersion(), feature.Sightings) {
 			return
 		}
 		for _, seen := range change.Seen {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/incident"
 	"github.com/orrery-scheduler/orrery/internal/access"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -81,10 +80,7 @@ func (s *Sender) Lead(ctx context.Context, survey func() incident.Survey) error 
 		s.leading.stopOthers(nil)
 		return err
 	}
-	var told ledger = stateLedger{s}
-	if !feature.Has(status.GetVersion(), feature.Incidents) {
-		told = s.duringUpgrade
-	}
+	told := stateLedger{s}
 	hooks, err := s.currentHooks(ctx)
 	if err != nil {
 		return err

@@ -20,12 +20,27 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
-// leading returns the Sender of a leader whose state is empty. It makes no pause after a message to people.
+// leading returns the Sender of a leader whose state has only what receivers were told. It makes no pause after a message
+// to people.
 func leading(t *testing.T, hooks Hooks) *harness {
-	h := open(t, hooks, func(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
-		return &orrerypb.Response{Answer: &orrerypb.Answer{}}, nil
+	state, err := store.Open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = state.Close() })
+	var mu sync.Mutex
+	h := open(t, hooks, func(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+		mu.Lock()
+		defer mu.Unlock()
+		if r.GetRecordTold() == nil {
+			return state.Answer(r), nil
+		}
+		record := &orrerypb.Command{Author: r.Author, Body: &orrerypb.Command_RecordTold{RecordTold: r.GetRecordTold()}}
+		answers, _ := state.Apply(state.Index()+1, 1, &orrerypb.Entry{Term: 1, Commands: []*orrerypb.Command{record}})
+		return &orrerypb.Response{Answer: answers[0]}, nil
 	})
 	h.cfg.Leads = func() bool { return true }
 	h.chatPause = 0

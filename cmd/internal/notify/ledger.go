@@ -43,8 +43,7 @@ func (l stateLedger) write(ctx context.Context, record *orrerypb.RecordTold) err
 	return err
 }
 
-// localLedger is a ledger that only this server has. It serves where the state cannot: without a leader, and while
-// servers of an older release share the state.
+// localLedger is a ledger that only this server has. It serves where the state cannot, which is without a leader.
 type localLedger struct {
 	mu   sync.Mutex
 	told map[string]toldSet // by receiver

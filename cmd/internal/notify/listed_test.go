@@ -38,12 +38,12 @@ type leader struct {
 	repaired atomic.Bool
 }
 
-func newLeader(t *testing.T, version uint32) *leader {
+func newLeader(t *testing.T) *leader {
 	state, err := store.Open()
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := &leader{t: t, server: memserver.Start(t, state, version, nil), answers: make(chan any, 1)}
+	l := &leader{t: t, server: memserver.Start(t, state, nil), answers: make(chan any, 1)}
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if !l.repaired.Load() {
 			w.WriteHeader(http.StatusBadRequest)
@@ -144,7 +144,7 @@ func (l *leader) lists(when, want string) {
 
 func TestAnUndeliveredEventFollowsItsJob(t *testing.T) {
 	for _, isOwn := range []bool{false, true} {
-		l := newLeader(t, store.Version)
+		l := newLeader(t)
 		l.put("spare", "true", "old")
 		l.put("backup", "true", "old")
 		l.send("backup", isOwn)
@@ -161,7 +161,7 @@ func TestAnUndeliveredEventFollowsItsJob(t *testing.T) {
 }
 
 func TestACorrectionEndsTheFailureOfAnOwnWebhook(t *testing.T) {
-	l := newLeader(t, store.Version)
+	l := newLeader(t)
 	l.put("backup", "true", "old")
 	l.send("backup", true)
 	l.put("backup", "true", "new")
@@ -182,7 +182,7 @@ func TestARefusalIsListedUnderEachLeaderUntilItIsCured(t *testing.T) {
 		"another own webhook": {true, func(l *leader) { l.put("backup", "true", "new") }},
 		"a deletion":          {false, func(l *leader) { l.call("DELETE", "jobs/backup", "") }},
 	} {
-		l := newLeader(t, store.Version)
+		l := newLeader(t)
 		l.put("backup", "true", "old")
 		l.send("backup", c.isOwn)
 		l.failOver()
@@ -197,16 +197,4 @@ func TestARefusalIsListedUnderEachLeaderUntilItIsCured(t *testing.T) {
 			t.Errorf("after %s, the state keeps %v: %v", name, known, err)
 		}
 	}
-}
-
-func TestARefusalDuringAnUpgradeIsRecordedAfterIt(t *testing.T) {
-	l := newLeader(t, store.Version-1)
-	l.put("backup", "true", "old")
-	l.send("backup", false)
-	l.lists("during the upgrade", "backup")
-	l.server.Raise(store.Version)
-	l.put("backup", "false", "old") // it is applied after the raise
-	l.lists("after the upgrade", "backup")
-	l.failOver()
-	l.lists("under the next leader", "backup")
 }

@@ -33,7 +33,7 @@ func TestALeaderResolvesTheAlertOfAServerThatNeverReturns(t *testing.T) {
 	for _, step := range steps {
 		survey := incident.Survey{At: ended.Add(step.at), Servers: step.servers}
 		for i, to := range h.subscribers(t.Context(), hooks, nil).all {
-			if _, err := all[i].deliver(t.Context(), assignment{to: to, survey: survey, ledger: h.duringUpgrade}); err != nil {
+			if _, err := all[i].deliver(t.Context(), assignment{to: to, survey: survey, ledger: stateLedger{h.Sender}}); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -160,11 +160,11 @@ type Sender struct {
 	isTrial   bool                 // it only sends examples
 	mailing   chan struct{}        // has a value for each connection to the mail server
 
-	leading, following           couriers
-	duringUpgrade, withoutLeader *localLedger
-	hasSubscribers               atomic.Bool
-	changed                      chan struct{}
-	chatPause                    time.Duration
+	leading, following couriers
+	withoutLeader      *localLedger
+	hasSubscribers     atomic.Bool
+	changed            chan struct{}
+	chatPause          time.Duration
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -178,7 +178,6 @@ func New(cfg Config) *Sender {
 	s.handover.turn = make(chan struct{}, 1)
 	s.mailing = make(chan struct{}, maxMailConnections)
 	s.leading, s.following = couriers{}, couriers{}
-	s.duringUpgrade = newLocalLedger(nil, nil)
 	s.withoutLeader = newLocalLedger(cfg.Told, cfg.SaveTold)
 	s.changed = make(chan struct{}, 1)
 	s.chatPause = chatPause

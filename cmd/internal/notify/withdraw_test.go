@@ -14,7 +14,7 @@ import (
 
 // isForgotten is the condition that no receiver has an open incident.
 func (h *harness) isForgotten() bool {
-	known, _ := h.duringUpgrade.receivers(h.t.Context())
+	known, _ := stateLedger{h.Sender}.receivers(h.t.Context())
 	return len(known) == 0
 }
 

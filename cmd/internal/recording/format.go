@@ -71,7 +71,7 @@ const maxFrame = 256 << 20
 // appendFrame appends a frame: its kind, then the compressed body's length, checksum and bytes. S2 is ten times as
 // fast as deflate for a fifth more bytes. spare is a buffer for compression.
 func appendFrame(b []byte, kind byte, body, spare []byte) []byte {
-	//lint:ignore SA1019 S2 is part of the released format, which older members must read
+	//lint:ignore SA1019 S2 is part of the released format
 	packed := s2.Encode(spare, body)
 	b = appendNumber(append(b, kind), uint64(len(packed)))
 	b = binary.LittleEndian.AppendUint32(b, crc32.Checksum(packed, castagnoli))

@@ -36,8 +36,6 @@ func (*below) Servers() []string                                 { return []stri
 func (p *below) Applied(index uint64)                            { p.ask("Applied", index) }
 func (p *below) SnapshotChunk(id, i uint64, b []byte, l bool)    { p.ask("SnapshotChunk", id, i, b, l) }
 func (p *below) Restored(id uint64, err error)                   { p.ask("Restored", id, err) }
-func (p *below) Put(key string, value []byte)                    { p.ask("Put", key, value) }
-func (p *below) Delete(key string)                               { p.ask("Delete", key) }
 func (p *below) Start(s actors.StartProcess)                     { p.ask("Start", s.Grace) }
 func (p *below) End(fence execution.Fence, why execution.Reason) { p.ask("End", fence, why) }
 func (p *below) SetLease(until time.Duration)                    { p.ask("SetLease", until) }
@@ -52,7 +50,7 @@ func TestAllActsAreRecorded(t *testing.T) {
 	world := &below{}
 	w := &interceptor{env: world}
 	w.begin(1)
-	p := w.wrap(actors.Ports{Log: world, Notify: world, Disk: world, Supervisor: world, Membership: world})
+	p := w.wrap(actors.Ports{Log: world, Notify: world, Supervisor: world, Membership: world})
 	run := &orrerypb.RunAttempt{Attempt: &orrerypb.AttemptRef{Fence: 7}}
 	done := 0
 	for _, c := range []struct {
@@ -92,8 +90,6 @@ func TestAllActsAreRecorded(t *testing.T) {
 		{func() { p.Log.SnapshotChunk(8, 6, []byte{1}, true) }, "a piece of snapshot 8", "SnapshotChunk8 6 [1] true"},
 		{func() { p.Log.Restored(8, nil) }, "restored snapshot 8: done", "Restored8 <nil>"},
 		{func() { p.Log.Restored(8, errors.New("torn")) }, "restored snapshot 8: torn", "Restored8 torn"},
-		{func() { p.Disk.Put("k", []byte{1, 2}) }, "write record k of 2 bytes", "Putk[1 2]"},
-		{func() { p.Disk.Delete("k") }, "delete record k", "Deletek"},
 		{
 			func() { p.Supervisor.Start(actors.StartProcess{Run: run, Grace: time.Second}) },
 			"start a process, fence 7",

@@ -63,7 +63,6 @@ func TestTheEndOfALifeIsKept(t *testing.T) {
 		done := make(chan error, 1)
 		go func() { done <- ring.Keep(ctx, recorder) }()
 		for _, a := range recorder.Actors(actors.Ports{
-			Disk:       world,
 			Supervisor: world,
 			Membership: world,
 			Roster:     actors.RosterBoot{Member: actors.Member{Name: "m1", Incarnation: 7}},

@@ -144,8 +144,8 @@ func maskerOf(in, name string) masker {
 	return nil
 }
 
-// keptPattern matches the parts of a text that affect decisions: references to secrets, the scheme of
-// an address, templates, what follows certain special characters, and what makes a job legacy.
+// keptPattern matches the parts of a text that affect decisions: references to secrets, the scheme of an address,
+// templates, and what follows certain special characters.
 var keptPattern = regexp.MustCompile(`\{\{[^{}]*\}\}|\bsecret://[\w.-]*|\b(?:https?|wss?|amqps?|nats|tls|tcp|udp)://|\b(?:true|false|null)\b|\\u....|\\.|%..|\(\?.|\bexport\s|:514\b`)
 
 // secretKey matches a member of a JSON object whose value refers to a secret. Its key is kept: masked, it could

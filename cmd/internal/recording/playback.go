@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/convert"
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -12,8 +13,8 @@ import (
 )
 
 // This file plays back recordings of other releases, whose decisions this build cannot repeat: it reports the steps
-// as they were recorded. Most facts come from the log, because rolling upgrades require every release to apply older
-// entries exactly as the older release did.
+// as they were recorded. Most facts come from the log, which the store applies as that release did, or the
+// converter if the release is older than the store's first version.
 
 // Named stands for an event whose type is known but whose content is not.
 type Named string
@@ -23,6 +24,7 @@ type cluster struct {
 	parts   []*Part
 	entries map[entryID][]byte              // built on first use
 	runs    map[uint64]*orrerypb.RunAttempt // the known attempts, by fence
+	effects map[entryID]convert.Effect      // see formerLog
 }
 
 // entryID identifies a log entry.
@@ -34,17 +36,23 @@ type playback struct {
 	names   map[sending]string // types of the local messages that are not delivered yet
 	stale   bool               // an entry is missing, so the state is unusable until the next checkpoint
 	missing string
+	former  *formerLog // nil: the player's state follows the log
 }
 
-func newPlayback(l *Life) *playback {
+func newPlayback(l *Life, first *Part) (*playback, error) {
 	all := l.cluster
 	if all == nil {
 		all = &cluster{parts: l.Parts}
 	}
 	if all.runs == nil {
-		all.runs = map[uint64]*orrerypb.RunAttempt{}
+		all.runs, all.effects = map[uint64]*orrerypb.RunAttempt{}, map[entryID]convert.Effect{}
 	}
-	return &playback{cluster: all, names: map[sending]string{}}
+	p := &playback{cluster: all, names: map[sending]string{}}
+	if !first.Header.IsFormer() {
+		return p, nil
+	}
+	p.former = &formerLog{cluster: all}
+	return p, p.former.restore(first.snapshot())
 }
 
 // entry looks up an entry that its leader did not record in the followers' recordings.
@@ -92,6 +100,10 @@ func (c *cluster) collect(p *Part) {
 func (p *player) reopen(part *Part) error {
 	if !p.playback.stale || !part.Complete {
 		return nil
+	}
+	if p.playback.former != nil {
+		p.playback.stale = false
+		return p.playback.former.restore(part.snapshot())
 	}
 	state, err := part.openState(nil)
 	if err != nil {
@@ -171,58 +183,91 @@ func (p *player) playBack(s *recordedStep, step *Step) {
 
 // follow applies a step to the state and returns the resulting events.
 func (p *player) follow(step *Step) (events []any) {
+	former := p.playback.former
 	switch m := step.Message.(type) {
 	case store.Restore:
-		p.playback.stale = p.state.Restore(m.From) != nil
+		restore := p.state.Restore
+		if former != nil {
+			restore = former.restore
+		}
+		p.playback.stale = restore(m.From) != nil
 	case *orrerypb.RunAttempt:
 		p.playback.runs[m.GetAttempt().GetFence()] = m
 	case store.Committed:
-		if m.Index <= p.state.Index() {
+		index, _ := p.position()
+		if m.Index <= index {
 			return nil
 		}
-		p.playback.stale = p.playback.stale || m.Index != p.state.Index()+1
+		p.playback.stale = p.playback.stale || m.Index != index+1
 		if p.playback.stale {
 			return nil
 		}
-		entry := &orrerypb.Entry{Term: m.Term}
-		if len(m.Entry) > 0 {
-			var err error
-			if entry, err = wire.DecodeEntry(m.Entry); err != nil {
-				panic(corruptError{fmt.Sprintf("entry %d: %v", m.Index, err)})
-			}
+		apply := p.apply
+		if former != nil {
+			apply = former.apply
 		}
-		_, happened := p.state.Apply(m.Index, m.Term, entry)
-		for _, e := range happened {
+		effect := apply(m)
+		for i, e := range effect.Events {
 			events = append(events, e)
 			if e.GetKind() == store.EventAttemptAssigned {
-				p.assigned(e)
+				p.assigned(e, effect.Runs[i])
 			}
 		}
 	}
 	return events
 }
 
-// assigned notes what an attempt runs. Its RunAttempt is recorded only if it was sent to another member.
-func (p *player) assigned(e *orrerypb.Event) {
+// position returns the index of the latest entry that was followed, and the hash of the state after it.
+func (p *player) position() (index, hash uint64) {
+	if former := p.playback.former; former != nil {
+		return former.index, former.hash
+	}
+	return p.state.Index(), p.state.Hash()
+}
+
+// apply applies an entry to the state, and returns its effect in the converter's form.
+func (p *player) apply(m store.Committed) (effect convert.Effect) {
+	entry := &orrerypb.Entry{Term: m.Term}
+	if len(m.Entry) > 0 {
+		var err error
+		if entry, err = wire.DecodeEntry(m.Entry); err != nil {
+			panic(corruptError{fmt.Sprintf("entry %d: %v", m.Index, err)})
+		}
+	}
+	effect.Answers, effect.Events = p.state.Apply(m.Index, m.Term, entry)
+	effect.Runs = make([]*orrerypb.RunAttempt, len(effect.Events))
+	for i, e := range effect.Events {
+		if e.GetKind() != store.EventAttemptAssigned {
+			continue
+		}
+		for _, x := range p.state.Executions([]execution.ID{execution.ID(e.GetExecution())}) {
+			run := &orrerypb.RunAttempt{Exclusive: x.Definition.Job.Delivery == job.DeliveryExclusive, Date: x.Execution.GetDate()}
+			if values, err := store.ValuesOf(&x.Definition.Job, x.Execution); err == nil {
+				run.Params = wire.FromGiven(values.Given())
+			}
+			effect.Runs[i] = run
+		}
+	}
+	return effect
+}
+
+// assigned notes what an attempt runs, from its event and what the state has said about it. Its RunAttempt is recorded
+// only if it was sent to another member.
+func (p *player) assigned(e *orrerypb.Event, known *orrerypb.RunAttempt) {
 	fence := e.GetAttempt().GetFence()
 	if p.playback.runs[fence] != nil {
 		return
 	}
-	run := &orrerypb.RunAttempt{
-		Attempt: e.GetAttempt(),
-		Job:     e.GetJob(),
-		Uid:     e.GetUid(),
-		DueNs:   e.GetDueNs(),
-		Cause:   e.GetCause(),
+	p.playback.runs[fence] = &orrerypb.RunAttempt{
+		Attempt:   e.GetAttempt(),
+		Job:       e.GetJob(),
+		Uid:       e.GetUid(),
+		DueNs:     e.GetDueNs(),
+		Cause:     e.GetCause(),
+		Exclusive: known.GetExclusive(),
+		Date:      known.GetDate(),
+		Params:    known.GetParams(),
 	}
-	for _, x := range p.state.Executions([]execution.ID{execution.ID(e.GetExecution())}) {
-		run.Exclusive = x.Definition.Job.Delivery == job.DeliveryExclusive
-		run.Date = x.Execution.GetDate()
-		if values, err := store.ValuesOf(&x.Definition.Job, x.Execution); err == nil {
-			run.Params = wire.FromGiven(values.Given())
-		}
-	}
-	p.playback.runs[fence] = run
 }
 
 // hashOf returns the state hash that an act reports. A masked recording omits it, so it is computed from
@@ -231,7 +276,8 @@ func (p *player) hashOf(d decodedAct) (hash uint64, ok bool) {
 	if !p.header.Masked {
 		return d.numbers[1], true
 	}
-	return p.state.Hash(), !p.playback.stale && p.state.Index() == d.numbers[0]
+	index, hash := p.position()
+	return hash, !p.playback.stale && index == d.numbers[0] && (hash != 0 || p.playback.former == nil)
 }
 
 // emitted reconstructs as much of an event as the message and earlier steps allow.

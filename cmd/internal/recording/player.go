@@ -3,14 +3,16 @@ package recording
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
-	"io"
+	"log/slog"
 	"reflect"
 	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/convert"
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -124,7 +126,9 @@ func (l *Life) Replay(o Options) (out *Outcome, err error) {
 	}
 	defer func() { p.close() }()
 	if differs != nil {
-		p.playback = newPlayback(l)
+		if p.playback, err = newPlayback(l, l.Parts[first]); err != nil {
+			return nil, err
+		}
 		p.out.Playback = differs
 	}
 	for _, part := range l.Parts[first:] {
@@ -144,15 +148,19 @@ func (l *Life) Replay(o Options) (out *Outcome, err error) {
 	return &p.out, nil
 }
 
-// Known returns the replicated state and the member list at the start of a complete part. The state offers this
-// build's version, so that it can follow the log through an upgrade. The caller must close it.
+// Known returns the replicated state and the member list at the start of a complete part.
+// The state of an earlier release is converted. The caller must close it.
 func (p *Part) Known() (state *store.State, members []actors.Member, err error) {
 	defer recoverCorrupt(&err)
-	upgraded := *p
-	upgraded.Header.Offers = store.Version
-	pl, err := newPlayer(&upgraded, Options{})
+	pl, err := newPlayer(p, Options{})
 	if err != nil {
 		return nil, nil, err
+	}
+	if snapshot := p.snapshot(); p.Header.IsFormer() && snapshot.Len() > 0 {
+		pl.close()
+		if pl.state, err = convert.ReadSnapshot(context.Background(), snapshot, slog.New(slog.DiscardHandler)); err != nil {
+			return nil, nil, err
+		}
 	}
 	for i, name := range pl.layout.Actors {
 		if roster := pl.actors[i]; name == actors.RosterName && roster != nil && roster.actor != nil {
@@ -248,10 +256,10 @@ func newPlayer(p *Part, o Options) (pl *player, err error) {
 	return pl, nil
 }
 
-// openState returns the replicated state of a part's checkpoint.
+// openState returns the replicated state of a part's checkpoint. It is empty for a release whose state must be converted.
 func (p *Part) openState(knobs []string) (state *store.State, err error) {
-	if state, err = store.OpenAs(max(p.Header.Offers, 1)); err != nil {
-		return nil, err
+	if state, err = store.Open(); err != nil || p.Header.IsFormer() {
+		return state, err
 	}
 	state.LimitArchive(p.Header.ArchiveFileBytes, p.Header.ArchiveOutboxBytes)
 	for _, knob := range slices.Concat(p.Header.Knobs, knobs) {
@@ -259,24 +267,28 @@ func (p *Part) openState(knobs []string) (state *store.State, err error) {
 			state.Mutate(knob)
 		}
 	}
-	var pieces []io.Reader
-	for _, f := range p.frames {
-		if f.kind == frameState {
-			body, err := f.body()
-			if err != nil {
-				state.Close()
-				return nil, err
-			}
-			pieces = append(pieces, bytes.NewReader(body))
-		}
-	}
-	if len(pieces) > 0 {
-		if err := state.Restore(io.MultiReader(pieces...)); err != nil {
+	if snapshot := p.snapshot(); snapshot.Len() > 0 {
+		if err := state.Restore(snapshot); err != nil {
 			state.Close()
 			return nil, fmt.Errorf("restore the recorded state: %w", err)
 		}
 	}
 	return state, nil
+}
+
+// snapshot returns the snapshot in a part's checkpoint, which is empty if the member has no state.
+func (p *Part) snapshot() *bytes.Buffer {
+	all := new(bytes.Buffer)
+	for _, f := range p.frames {
+		if f.kind == frameState {
+			body, err := f.body()
+			if err != nil {
+				panic(corruptError{err.Error()})
+			}
+			all.Write(body)
+		}
+	}
+	return all
 }
 
 func (p *player) close() { p.state.Close() }
@@ -302,7 +314,6 @@ func (p *player) restoreActor(body []byte) {
 	a.interceptor.env = a
 	ports := a.interceptor.wrap(actors.Ports{
 		Log:        replayedLog{a},
-		Disk:       nopPort{},
 		Supervisor: nopPort{},
 		Membership: nopPort{},
 		Notify:     nopPort{},
@@ -312,7 +323,6 @@ func (p *player) restoreActor(body []byte) {
 	r.ports = map[reflect.Type]any{
 		reflect.TypeFor[actors.Env]():        &a.interceptor,
 		reflect.TypeFor[store.Log]():         ports.Log,
-		reflect.TypeFor[store.Disk]():        ports.Disk,
 		reflect.TypeFor[actors.Supervisor](): ports.Supervisor,
 		reflect.TypeFor[actors.Membership](): ports.Membership,
 		reflect.TypeFor[actors.Notify]():     ports.Notify,

@@ -432,7 +432,7 @@ func (r *Recorder) header() []byte {
 	}
 	h.Local = h.At.Location() == time.Local
 	if r.ports.State != nil {
-		h.Offers = r.ports.State.Offers()
+		h.Offers = store.Version
 		h.ArchiveFileBytes, h.ArchiveOutboxBytes = r.ports.State.ArchiveLimits()
 	}
 	return h.encode()

@@ -43,7 +43,7 @@ func (*memory) Part() error { return nil }
 type answering struct{ env actors.Env }
 
 func (a answering) Receive(any) {
-	a.env.Send(actors.Address{Actor: actors.StoreName}, actors.ReadVersion{})
+	a.env.Send(actors.Address{Actor: actors.StoreName}, actors.ReadJob{})
 }
 
 // quick is an Env that costs nothing.

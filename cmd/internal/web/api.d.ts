@@ -133,7 +133,7 @@ export interface Attention {
   /** a clause, such as: no ping arrived in time */
   cause: string;
   cure: Cure;
-  /** when it began, or when the leader first saw it; older releases may send none */
+  /** when it began, or when the leader first saw it */
   since?: string;
   /** when it last happened; now if it continues */
   at: string;
@@ -600,17 +600,6 @@ export interface DigestCounts {
   skipped: number;
 }
 
-export interface DroppedWrite {
-  job: string;
-  written_at: string | null;
-  /** the write deleted the job */
-  deleted: boolean;
-  /** the cluster has a job of that name */
-  exists: boolean;
-  /** as it was written; absent if it was deleted, or beyond 512 KiB of definitions */
-  definition?: Job | null;
-}
-
 export interface Due {
   at: string;
   count: number;
@@ -897,9 +886,9 @@ export interface Finish {
 }
 
 export interface FormerRules {
-  /** number of those rules */
+  /** number of the rules that the job had */
   rules: number;
-  /** first day of the first month under the job's own rules, such as 2027-02-01 */
+  /** the day up to which they counted */
   until: string;
 }
 
@@ -1054,6 +1043,8 @@ export interface Job {
   days?: Days | null;
   /** the date that an execution is for, seen from the day on which it is due. It is in 'ORRERY_DATE', and days and wait_for refer to it */
   for_date?: "same" | "previous" | "next";
+  /** what W counts, with days and for_date: the dates that the executions are for; the days on which they start, if their date is a working day; or those days from Monday to Friday */
+  working_days?: "dates" | "starts" | "weekday_starts";
   /** run on one matching member or on all of them */
   targets?: "one" | "all";
   /** run once for each item. Give a number of shards, or a parameter's name with a list of items. In place of the list, 'from' names a result, a parameter, or a job in needs that has the items */
@@ -1118,10 +1109,6 @@ export interface Job {
   notify?: Notify | null;
   /** dkron: behave like Dkron where the two differ. Default: the cluster's setting */
   compat?: "none" | "dkron";
-  /** number of the rules by which the definition is read; the current ones are 8. Shown only if they are older and that makes a difference. Default: a stored job keeps its rules until it is changed */
-  rules?: number;
-  /** the options mean what they did before release 1.0.0. Set on jobs that were stored then, if it makes a difference */
-  legacy?: boolean;
   /** command or script to run on the member */
   command?: string;
   /** a job in needs: run on the member on which that job has run */
@@ -1132,7 +1119,11 @@ export interface Job {
   canary?: Array<string>;
   /** how the API returns a percentage in stop_after */
   stop_after_percent?: number;
-  /** set by Orrery when a job that counts working days gets other rules, so that no month runs twice. It is read only when the job is created, as from an export */
+  /** 8 is accepted, and means nothing. Other numbers are refused */
+  rules?: number;
+  /** is refused */
+  legacy?: boolean;
+  /** is refused */
   former_rules?: FormerRules | null;
   /** number of skipped due times */
   skip_count?: number;
@@ -1235,10 +1226,8 @@ export interface Member {
   resources?: Record<string, number>;
   /** users that it runs jobs as, comma-separated; only the leader knows */
   run_as?: string;
-  /** its release runs no job with parameters or in a defined scope; only the leader knows */
+  /** it runs an earlier release, and gets no new jobs until it is upgraded; only the leader knows */
   outdated?: boolean;
-  /** what its release cannot run, such as each or secret_results; only the leader knows */
-  missing_features?: Array<string>;
   /** it cannot write or start jobs, and gets only work that no healthy member can run; only the leader knows */
   sick?: boolean;
   /** the only user that a job's su may name, because the agent cannot switch to another; - if su is disabled; only the leader knows */
@@ -1384,8 +1373,6 @@ export interface NamedView {
   written_at: string;
   /** name of the API token that wrote it */
   by?: string;
-  /** of a calendar or pause: the rules that it was written under, as for a job */
-  rules?: number;
   /** human-readable description */
   text: string;
   /** valid but probably unintended settings */
@@ -1479,13 +1466,13 @@ export interface Overview {
   all_problems?: number;
   /** total number of unacknowledged findings and entries of attention, including those that are not listed. Entries that a finding has caused are not counted */
   all_entries?: number;
-  /** what each problem is about, in the same order; older releases send none */
+  /** what each problem is about, in the same order */
   problem_kinds: ("cluster" | "job" | "pause" | "calendar" | "resource" | "scope" | "worker")[];
   /** for each problem, in the same order, the ID of the finding that caused it, or an empty string; absent if no problem has such a cause */
   problems_under?: Array<string>;
   /** the problems that are not also listed in attention */
   other_problems?: Array<string>;
-  /** those problems one by one, including acknowledged ones, up to 100 of a topic; older releases send none */
+  /** those problems one by one, including acknowledged ones, up to 100 of a topic */
   findings?: Array<Finding>;
   /** empty if this member knows no leader */
   leader: string;
@@ -1511,7 +1498,7 @@ export interface Overview {
   writes_paused: boolean;
   /** pauses in force */
   pauses?: Array<Window>;
-  /** why jobs need attention, most urgent first; a stranded job is part of the entry that has its cure. Older releases send none */
+  /** why jobs need attention, most urgent first; a stranded job is part of the entry that has its cure */
   attention: Array<Attention>;
   /** total number of jobs that need attention */
   all_attention: number;
@@ -2025,7 +2012,7 @@ export interface RestorePlan {
   own: boolean;
   /** whose roles, tokens, remote workers and secrets the cluster has afterwards */
   access: "cluster" | "snapshot";
-  /** whether the caller is still an admin of the cluster afterwards; absent if the leader runs an older release */
+  /** whether the caller is still an admin of the cluster afterwards */
   caller_access?: "kept" | "lost";
   /** address of the archive that was asked what has happened since the snapshot */
   archive?: string;
@@ -2159,13 +2146,13 @@ export interface Status {
   all_problems?: number;
   /** total number of unacknowledged findings and entries of attention, including those that are not listed. Entries that a finding has caused are not counted */
   all_entries?: number;
-  /** what each problem is about, in the same order; older releases send none */
+  /** what each problem is about, in the same order */
   problem_kinds: ("cluster" | "job" | "pause" | "calendar" | "resource" | "scope" | "worker")[];
   /** for each problem, in the same order, the ID of the finding that caused it, or an empty string; absent if no problem has such a cause */
   problems_under?: Array<string>;
   /** the problems that are not also listed in attention */
   other_problems?: Array<string>;
-  /** those problems one by one, including acknowledged ones, up to 100 of a topic; older releases send none */
+  /** those problems one by one, including acknowledged ones, up to 100 of a topic */
   findings?: Array<Finding>;
   /** empty if this member knows no leader */
   leader: string;
@@ -2191,7 +2178,7 @@ export interface Status {
   writes_paused: boolean;
   /** pauses in force */
   pauses?: Array<Window>;
-  /** why jobs need attention, most urgent first; a stranded job is part of the entry that has its cure. Older releases send none */
+  /** why jobs need attention, most urgent first; a stranded job is part of the entry that has its cure */
   attention: Array<Attention>;
   /** total number of jobs that need attention */
   all_attention: number;
@@ -2398,8 +2385,6 @@ export interface Version {
   written_at: string;
   /** name of the API token that wrote it; absent if unknown */
   by?: string;
-  /** the rules that it was written under; absent if an earlier release wrote it, and they make no difference */
-  rules?: number;
   /** fields that differ from the previous version; absent for the oldest version kept */
   changed?: Array<string>;
   /** its definition */

@@ -82,7 +82,7 @@ var embedded = sync.OnceValue(func() *site {
 })
 
 // newSite reads a folder and joins its scripts and styles. The single files stay available: in a rolling
-// upgrade, the main page of an older release asks for them.
+// upgrade, the main page of another release asks for them.
 func newSite(folder fs.FS) (*site, error) {
 	s := &site{files: map[string]*File{}}
 	hash := sha256.New()

@@ -30,7 +30,7 @@ func TestAgentUnsetsSecretVariables(t *testing.T) {
 func TestATokenIsAddedToAFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "tokens")
 	for _, name := range []string{"ops", "ci"} {
-		if _, stderr, code := run(t, "", "token", "create", name, "--file", file); code != exit.OK {
+		if _, stderr, code := run(t, "", "token", "create", name, "--role", "read", "--file", file); code != exit.OK {
 			t.Fatal(stderr)
 		}
 		text, _ := os.ReadFile(file)

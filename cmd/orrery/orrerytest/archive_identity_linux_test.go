@@ -1,15 +1,11 @@
 package orrerytest
 
 import (
-	"errors"
 	"fmt"
-	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive/archivetest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
@@ -248,85 +244,4 @@ func TestAnArchiveIsKnownAtAnyAddress_long(t *testing.T) {
 	s.untilFlushed()
 	s.do("archive set "+at(second.Location.Endpoint), "at http://localhost.* no longer read")
 	s.do("execution list count", "warning: ")
-}
-
-func TestAnArchiveOfAReleaseGetsItsIdentity_upgrade(t *testing.T) {
-	former := longtest.Former(t)
-	t.Parallel()
-	share := newNetworkShare(t)
-	cluster, s, present := archivingCluster(t, 0)
-	m, other := cluster.Member("m1"), startSession(t)
-	m.Upgrade(former)
-	s.start(m)
-	if s.status("GET", "/v1/archive", "Accept", "application/json", "") == http.StatusNotFound {
-		return // a release before 1.1.0 has no archive
-	}
-	s.apply(countingJob)
-	s.do("archive set " + share.url)
-	s.untilStored(share.dir+"/snapshots/*.snapshot", 1)
-	s.do("job run count --wait")
-	s.untilFlushed()
-	other.pipe("", "archive set "+share.url, exit.Conflict, "another cluster")
-
-	m.Kill()
-	share.show(share.bare)
-	m.Upgrade(present)
-	s.start(m)
-	s.do("job run count --wait")
-	s.pipe("", "archive flush", exit.Unavailable, "mount the share")
-	share.show(share.dir)
-	s.until("archive get -o json", `"id": "\w{8}"`)
-	s.untilFlushed()
-	s.listsRuns(2)
-	share.expectNoStrays()
-
-	other.restore(share.url, "restored 1 jobs") // from the snapshot of the release
-	other.do("archive set "+share.url, "warning: .*is still running")
-	other.listsRuns(2)
-}
-
-func TestFilesThatAReleaseWroteBelowTheMountPointAreCopiedBack_upgrade(t *testing.T) {
-	former := longtest.Former(t)
-	t.Parallel()
-	share := newNetworkShare(t)
-	cluster, s, present := archivingCluster(t, 0)
-	m := cluster.Member("m1")
-	m.Upgrade(former)
-	s.start(m)
-	if s.status("GET", "/v1/archive", "Accept", "application/json", "") == http.StatusNotFound {
-		return // a release before 1.1.0 has no archive
-	}
-	s.apply(countingJob)
-	s.do("archive set " + share.url)
-	s.do("job run count --wait")
-	s.untilFlushed()
-	if strings.Contains(s.do("archive get -o json"), `"id":`) {
-		return // a release that gives its archive an identity writes nothing below the mount point
-	}
-	flushed := time.Now()
-	s.poll(func() error { // files of 1.1.0 are known by the second in their names
-		if time.Now().Unix() == flushed.Unix() {
-			return errors.New("it is still the second of the flush")
-		}
-		return nil
-	})
-	share.show(share.bare)
-	s.do("job run count --wait")
-	s.untilFlushed()
-
-	m.Kill()
-	share.show(share.dir)
-	m.Upgrade(present)
-	s.start(m)
-	const advice = "lacks .*latest file.*below the mount point"
-	s.pipe("", "archive set "+share.url, exit.Conflict, advice, `\d{8}T\d{6}Z-`)
-	s.do("job run count --wait")
-	s.pipe("", "archive flush", exit.Unavailable, advice)
-	if out, err := exec.Command("cp", "-R", share.bare+"/.", share.dir).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	s.until("archive get -o json", `"id": "\w{8}"`)
-	s.untilFlushed()
-	s.listsRuns(3)
-	s.setsQuietly(share.url)
 }

@@ -60,10 +60,8 @@ func TestListingExecutionsForASpreadsheet(t *testing.T) {
 		}
 		asked = r.URL.RawQuery
 		w.Header().Set("X-Orrery-Complete-Since", "2027-03-02T07:59:59.5Z")
-		// The response is that of an older member, which ignores the filter.
 		fmt.Fprint(w, `[{"id":"9","job_name":"a","state":"failed","cause":"booking","created_at":"2027-03-02T08:00:00Z","exit_code":-1,"booking":"=1+1",
-			"values":[{"name":"customer","text":"42"},{"name":"note","text":"@a, \"b\""}]},
-			{"id":"8","job_name":"a","state":"succeeded","values":[{"name":"customer","text":"7"}]}]`)
+			"values":[{"name":"customer","text":"42"},{"name":"note","text":"@a, \"b\""}]}]`)
 	}))
 	defer agent.Close()
 	stdout, stderr, code := run(

@@ -100,7 +100,7 @@ func TestApplyCountsWhatStaysTheSame(t *testing.T) {
 	s.apply(edited, `^ACTION.*\nupdate +payroll +schedule.*\nunchanged: 2 definitions\n$`)
 }
 
-// What a terminal shows of a job is what its author wrote, and means the same. A pipe gets all fields, as released.
+// What a terminal shows of a job is what its author wrote, and means the same.
 func TestJobGetShowsWhatWasWritten(t *testing.T) {
 	s := newMemorySession(t)
 	const written = "name: load\ndescription: Loads the orders\nneeds:\n- job: export\ncommand: echo loaded\noverlap: skip\n"
@@ -113,9 +113,9 @@ func TestJobGetShowsWhatWasWritten(t *testing.T) {
 		t.Errorf("the terminal shows:\n%s", got)
 	}
 	s.apply(get("load")+"---\n"+get("export"), `^unchanged: 2 definitions\n`)
-	piped := s.do("job get load", "tags: null", "parent_job: export", "success_count: 0")
-	if get("load", "-o", "yaml") != piped {
-		t.Errorf("--output yaml differs from a pipe:\n%s", get("load", "-o", "yaml"))
+	s.do("job get load -o yaml", "tags: null", "parent_job: export", "success_count: 0")
+	if piped := s.do("job get load"); piped != get("load") {
+		t.Errorf("a pipe gets:\n%s", piped)
 	}
 }
 
@@ -136,4 +136,14 @@ func TestResumeNamesThePauseThatStillHolds(t *testing.T) {
 		`tick .* 0 +freeze\n`,
 		`; 0 will run when it ends\nanother pause still holds \d+ of them`,
 	)
+}
+
+func TestJobListSearches(t *testing.T) {
+	s := newMemorySession(t)
+	s.apply(`[{name: one, schedule: "@daily", command: pg_dump main}, {name: two, schedule: "@daily", command: x, owner: Anna}]`)
+	for search, want := range map[string]string{"PG_Dump": "one", "anna": "two", "tw": "two"} {
+		if got := s.do("job list -o json --search "+search, `"name": "`+want+`"`); strings.Count(got, `"name":`) != 1 {
+			t.Errorf("%s finds:\n%s", search, got)
+		}
+	}
 }

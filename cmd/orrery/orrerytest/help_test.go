@@ -14,7 +14,7 @@ import (
 
 func TestOnlyRareCommandsAreLeftOutOfTheHelp(t *testing.T) {
 	rare := []string{
-		"job dropped", "job rerun-early", "execution unrecorded", "booking release", "booking discard",
+		"job rerun-early", "execution unrecorded", "booking release", "booking discard",
 		"raft choose-state",
 	}
 	reference, _, _ := run(t, "", "doc")

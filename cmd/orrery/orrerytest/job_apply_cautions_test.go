@@ -24,7 +24,7 @@ func TestApplyShowsCautionsFirst(t *testing.T) {
 	defer server.Close()
 	for field, want := range map[string]bool{
 		"history: 0":                   true,
-		"expires_at: 2100-01-01T08:00": true,
+		"expires_at: 2100-01-01T08:00": false,
 		"history: 5":                   true,
 		"owner: anna":                  false,
 	} {

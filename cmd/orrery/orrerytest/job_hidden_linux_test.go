@@ -13,7 +13,7 @@ func TestAPlanMarksHiddenChanges(t *testing.T) {
 	const edited = `{name: a, schedule: "@manually", command: ls, env: {TARGET: production, REGION: north, N: 2}}`
 	shown := s.pipe(edited, "job plan -f - --diff --keys orrery", exit.Failed,
 		`\n\+ +TARGET: .\[redacted\] \(changed\)`, `\n +REGION: .\[redacted\].\n`)
-	shown += s.pipe(edited, "job plan -f - --diff", exit.Failed, `note: job a: hidden values change: env.TARGET\n`)
+	shown += s.pipe(edited, "job plan -f - --diff --keys dkron", exit.Failed, `note: job a: hidden values change: env.TARGET\n`)
 	if regexp.MustCompile("staging|production|north").MatchString(shown) {
 		t.Errorf("a value is shown:\n%s", shown)
 	}

@@ -9,10 +9,12 @@ import (
 
 func TestAnImportKeepsWhatItsFileCannotSay(t *testing.T) {
 	s := newMemorySession(t)
-	edit := func(job, old, new string) { s.apply(strings.Replace(s.do("job export "+job), old, new, 1), "update") }
+	edit := func(job, old, new string) {
+		s.apply(strings.Replace(s.do("job export --keys dkron "+job), old, new, 1), "update")
+	}
 	const added = "notify: {when: [failure]}\ndays: {except: [12-25]}\nowner: ann\nexecutor:"
 
-	const crontab, noMail = "job import crontab - --timezone UTC --apply", "MAILTO=\"\"\n"
+	const crontab, noMail = "job import crontab - --timezone UTC --apply --keys dkron", "MAILTO=\"\"\n"
 	s.pipe(noMail+"OLD=1\n0 3 * * * backup", crontab, exit.OK, "create")
 	edit("backup", "executor:", "retries: 2\ndisabled: true\noverlap: queue\nqueue_limit: 3\n"+added)
 	edit("backup", "executor_config:", "executor_config:\n  mem_limit: 1GB")
@@ -34,7 +36,7 @@ func TestAnImportKeepsWhatItsFileCannotSay(t *testing.T) {
 		"keeps these settings from the cluster: owner, disabled, days, notify\n")
 	s.pipe(noMail+"0 4 * * * backup", crontab, exit.OK, "keeps these settings from the cluster: owner, disabled, days, notify\n")
 
-	const checks = "job import healthchecks - --apply"
+	const checks = "job import healthchecks - --apply --keys dkron"
 	s.pipe(`{"checks": [{"slug": "sync", "tags": "a", "status": "paused", "timeout": 60, "grace": 60, "uuid": "c3a9e0f4-6b2d-4e18-a7c5-90d1f8b24e37"}]}`, checks, exit.OK, "create")
 	edit("sync", "executor:", "notify: {when: [failure]}\nowner: ann\nexecutor:")
 	s.pipe(
@@ -45,7 +47,7 @@ func TestAnImportKeepsWhatItsFileCannotSay(t *testing.T) {
 		"keeps these settings from the cluster: owner, executor_config.uuid, notify\n",
 	)
 
-	const dkron, job = "job import dkron - --apply", `[{"name": "old", "schedule": "@every 1h", "concurrency": "forbid", "executor": "shell", "executor_config": {"command": "date"}`
+	const dkron, job = "job import dkron - --apply --keys dkron", `[{"name": "old", "schedule": "@every 1h", "concurrency": "forbid", "executor": "shell", "executor_config": {"command": "date"}`
 	s.pipe(job+`, "displayname": "Old"}]`, dkron, exit.OK)
 	edit("old", "concurrency: forbid", "overlap: queue\ntimeout: 1h\nnotify: {when: [failure]}")
 	s.pipe(job+"}]", dkron, exit.OK, "keeps these settings from the cluster: overlap, timeout, notify\n")

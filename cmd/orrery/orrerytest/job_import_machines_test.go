@@ -285,7 +285,7 @@ func TestCheckComparesACrontabWithTheCluster(t *testing.T) {
 	s.pipe(sameOnEach+"61 * * * * never\n", check, exit.Failed, "stdin:3: is skipped")
 	s.pipe(sameOnEach, importOf+"--check --machine m9", exit.NotFound, "no member named m9 is alive")
 
-	imported := s.do("job export backup")
+	imported := s.do("job export backup --keys dkron")
 	for edit, want := range map[[2]string]string{
 		{"0 3 * * *", "0 3 * * 1-5"}:               "is not due at .*, but the line is",
 		{"UTC", "Asia/Tokyo"}:                      "due at .*, but the line is",

@@ -10,28 +10,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
-// A search has the same result whether or not the member supports searching.
-func TestJobListSearches(t *testing.T) {
-	asked := ""
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		asked = r.URL.Query().Get("search")
-		_ = json.NewEncoder(w).Encode([]api.Job{
-			{Name: "one", Executor: "shell", ExecutorConfig: map[string]string{"command": "pg_dump main"}},
-			{Name: "two", Owner: "Anna"},
-			{Name: "three"},
-		})
-	}))
-	defer server.Close()
-	t.Setenv("ORRERY_ADDR", server.URL)
-	for search, want := range map[string]string{"PG_Dump": "one", "anna": "two", "thr": "three"} {
-		stdout, stderr, code := run(t, "", "job", "list", "--search", search, "-o", "json")
-		if code != 0 || asked != search || !strings.Contains(stdout, `"name": "`+want+`"`) ||
-			strings.Count(stdout, `"name":`) != 1 {
-			t.Errorf("%s: asked for %q, exit code %d:\n%s%s", search, asked, code, stdout, stderr)
-		}
-	}
-}
-
 // The server's description of the schedule and its warnings precede the due times.
 func TestJobNextDescribesTheSchedule(t *testing.T) {
 	mux := http.NewServeMux()

@@ -84,7 +84,7 @@ func TestLogsSayWhatTheyLack(t *testing.T) {
 			"a | ERROR 1.1\na | ERROR 1.2\na | ERROR 3.1\n",
 			append(lacks, "incomplete search: found 3 lines in 2 of 3 executions; 2 could not be searched fully"),
 		},
-		"a* --grep ERROR --limit 1": {"a | ERROR 3.1\n", []string{"does not match deleted or renamed jobs"}},
+		"a* --grep ERROR --limit 1": {"a | ERROR 3.1\n", nil},
 		"--since 7d --limit 1":      {"a | ERROR 3.1\n", []string{"only the latest 1 execution;"}},
 	} {
 		stdout, stderr, code := run(t, "", append([]string{"logs"}, strings.Fields(flags)...)...)

@@ -2,12 +2,14 @@ package orrerytest
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -45,7 +47,8 @@ func newFakeCluster(t *testing.T) *fakeCluster {
 		defer r.mu.Unlock()
 		all := []api.Execution{}
 		for _, x := range r.executions {
-			if slices.Contains(strings.Split(q.FormValue("state"), ","), x.State) {
+			isOfJobs, _ := path.Match(cmp.Or(q.FormValue("jobs"), "*"), x.JobName)
+			if isOfJobs && slices.Contains(strings.Split(q.FormValue("state"), ","), x.State) {
 				all = append(all, x)
 			}
 		}

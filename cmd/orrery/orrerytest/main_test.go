@@ -288,6 +288,10 @@ func newFakeAgent(t *testing.T) *fakeAgent {
 	refuse("DELETE /v1/jobs/backup", 409, `job "backup": others need it: report`)
 	refuse("DELETE /v1/jobs/secret", 403, "DELETE /v1/jobs/{job} needs scope write")
 	mux.HandleFunc("GET /v1/status", writeStatus)
+	mux.HandleFunc("GET /v1/overview", writeStatus)
+	for _, kind := range []string{"scopes", "calendars", "pauses", "resources"} {
+		answer("GET /v1/"+kind, []api.NamedView{})
+	}
 	answer("POST /v1/jobs/{job}/toggle", jobs[2])
 	answer("POST /v1/jobs/{job}/enable", jobs[0])
 	answer("POST /v1/jobs/{job}/disable", jobs[2])
@@ -524,6 +528,7 @@ func writeStatus(w http.ResponseWriter, r *http.Request) {
 	case "Bearer ill":
 		s.Well = false
 		s.Problems = []string{"member two does not answer", "job backup failed 5m ago: exit code 3"}
+		s.OtherProblems = s.Problems
 		s.Failed = []string{"two"}
 		s.FailedJobs = []api.FailedJob{{Job: "backup"}}
 	case "Bearer crashed":
@@ -728,11 +733,11 @@ func TestGeneratedSecretsAreUnique(t *testing.T) {
 	if code != 0 || first == second || len(first) != 45 {
 		t.Errorf("keys %q and %q", first, second)
 	}
-	token, line, code := run(t, "", "token", "create", "ci", "--scope", "run,read")
+	token, line, code := run(t, "", "token", "create", "ci", "--role", "run,read", "--offline")
 	if code != 0 || !strings.Contains(line, "ci:run+read:") || strings.Contains(line, strings.TrimSpace(token)) {
 		t.Errorf("exit code %d, token %q, line %q", code, token, line)
 	}
-	_, line, code = run(t, "", "token", "create", "ci", "--scope", "everything")
+	_, line, code = run(t, "", "token", "create", "ci", "--role", "everything", "--offline")
 	if code != exit.Usage || !strings.Contains(line, "expected read, run, write or admin") {
 		t.Errorf("exit code %d, %q", code, line)
 	}

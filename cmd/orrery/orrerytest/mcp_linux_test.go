@@ -223,11 +223,10 @@ func TestCallersNeedTheirOwnToken(t *testing.T) {
 		status         int
 		want           string
 	}{
-		"accepted":         {"good", `{"scope": "read", "tokens": true}`, 200, `"name":"why"`},
-		"none":             {"", `{"scope": "read", "tokens": true}`, 401, "token"},
-		"empty quotes":     {`""`, `{"scope": "read", "tokens": true}`, 401, "token"},
-		"an open cluster":  {"good", `{"scope": "read"}`, 403, "no API tokens"},
-		"an older release": {"good", `{"scope": "admin", "tokens": true}`, 401, "older release"},
+		"accepted":        {"good", `{"scope": "read", "tokens": true}`, 200, `"name":"why"`},
+		"none":            {"", `{"scope": "read", "tokens": true}`, 401, "token"},
+		"empty quotes":    {`""`, `{"scope": "read", "tokens": true}`, 401, "token"},
+		"an open cluster": {"good", `{"scope": "read"}`, 403, "no API tokens"},
 	} {
 		member := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.Header.Get("Authorization") != "Bearer good" {

@@ -64,27 +64,6 @@ func TestJobsWithoutAScopeKeepOffItsUsers_long(t *testing.T) {
 	admin.untilStatus("scope ops has root in run_as")
 }
 
-// In a cluster of release 1.0.0, a job without a scope still runs as a team's user, and the status says so.
-func TestAJobOfVersion6WithoutAScopeKeepsItsUser_upgrade(t *testing.T) {
-	former := longtest.Former(t)
-	m, present, admin := withTwoUsers(t)
-	m.Upgrade(former)
-	admin.start(m)
-	admin.apply("{scope: shop, run_as: [daemon]}")
-	admin.apply("{name: old, schedule: '@manually', command: 'id -un'}")
-	admin.do("job run old --wait", "daemon")
-
-	m.Kill()
-	m.Upgrade(present)
-	admin.start(m)
-	admin.poll(func() error { // quotas are refused until the state has this release's version
-		_, err := admin.try("{scope: shop, run_as: [daemon], quotas: {jobs: 10}}", "job apply -f -", exit.OK)
-		return err
-	})
-	admin.do("job run old --wait", "daemon")
-	admin.until("status", "job old has no defined scope, so on m1 it runs as daemon")
-}
-
 func TestATeamReachesOnlyItsScope_long(t *testing.T) {
 	admin := newGuarded(t)
 	admin.apply("[{scope: shop, run_as: any}, {scope: billing, run_as: any}]")

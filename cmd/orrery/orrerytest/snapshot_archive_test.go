@@ -18,6 +18,7 @@ func TestSnapshotsOfAnArchive(t *testing.T) {
 	s3 := archivetest.Start(t)
 	var restored []byte
 	mux := http.NewServeMux()
+	mux.HandleFunc("POST /v1/snapshot:plan", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("{}")) })
 	mux.HandleFunc("POST /v1/snapshot", func(w http.ResponseWriter, r *http.Request) {
 		restored, _ = io.ReadAll(r.Body)
 	})

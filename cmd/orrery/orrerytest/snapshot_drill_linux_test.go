@@ -1,11 +1,9 @@
 package orrerytest
 
 import (
-	"io"
 	"io/fs"
 	"maps"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -104,18 +102,6 @@ func TestADrillReachesNothing_long(t *testing.T) {
 	c.expect(drill, "ops")
 	drill.do("resume")
 	drill.latest("tick", "succeeded")
-}
-
-func TestAnOlderServerGetsNoDrill(t *testing.T) {
-	older := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/v1/snapshot:plan" {
-			t.Errorf("the server got %s %s", r.Method, r.URL)
-		}
-		_, _ = io.WriteString(w, `{"access": "snapshot"}`)
-	}))
-	defer older.Close()
-	session{T: t, addr: older.URL}.pipe(
-		string(snapshotOf(t, 1)), "snapshot restore - --drill --force", exit.Conflict, "older release")
 }
 
 func TestARebuildAsksForItsArchive_long(t *testing.T) {

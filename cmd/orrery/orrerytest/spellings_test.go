@@ -115,14 +115,13 @@ func TestHintsNameCommandsThatExist(t *testing.T) {
 	}
 }
 
-// The first releases wrote the role of a configuration's token as --scope, and that of a secret as --admin.
-func TestRolesInTheirReleasedSpelling(t *testing.T) {
+func TestTheRolesOfTokensAndSecrets(t *testing.T) {
 	for flags, want := range map[string]string{
-		"": "- ci:read:", "--scope run,ping": "- ci:run+ping:", "--role run,ping --offline": "- ci:run+ping:",
+		"": "--role is required", "--role run,ping --offline": "- ci:run+ping:",
 		"--role root --offline":              `--role: api token "ci": role "root"`,
 		"--role read --offline --scope shop": "--scope cannot be combined",
 		"--role read --offline --expires 1d": "do not expire",
-		"--scope shop":                       "add --role",
+		"--scope shop":                       "--role is required",
 	} {
 		_, said, _ := run(t, "", append([]string{"token", "create", "ci"}, strings.Fields(flags)...)...)
 		if !strings.Contains(said, want) {

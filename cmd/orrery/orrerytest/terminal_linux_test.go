@@ -53,6 +53,9 @@ func hostile(t *testing.T) string {
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /v1/jobs", func(w http.ResponseWriter, _ *http.Request) { answer(w, []api.Job{job}) })
+	for _, kind := range []string{"scopes", "calendars", "pauses", "resources"} {
+		mux.HandleFunc("GET /v1/"+kind, func(w http.ResponseWriter, _ *http.Request) { answer(w, []api.NamedView{}) })
+	}
 	mux.HandleFunc("GET /v1/jobs/a", func(w http.ResponseWriter, _ *http.Request) { answer(w, job) })
 	mux.HandleFunc("GET /v1/jobs/a/executions/1", func(w http.ResponseWriter, _ *http.Request) { answer(w, x) })
 	mux.HandleFunc("GET /v1/executions", func(w http.ResponseWriter, _ *http.Request) { answer(w, []api.Execution{x}) })
@@ -254,10 +257,10 @@ func TestConfirmationOnATerminal(t *testing.T) {
 		{"pause -y", "\n", exit.OK, paused},
 		{"secret delete db", "\n", exit.Failed, "Delete db? [y/N] orrery: aborted: nothing was changed\n"},
 		{
-			"secret remove db",
-			"\n",
+			"secret delete db",
+			"y\n",
 			exit.Conflict,
-			`orrery: delete db: secret "db": jobs refer to it, and would fail without: a` + "\n",
+			`Delete db? [y/N] orrery: delete db: secret "db": jobs refer to it, and would fail without: a` + "\n",
 		},
 		{"job delete tidy -y", "\n", exit.OK, tidy + "deleted tidy\n"},
 	} {

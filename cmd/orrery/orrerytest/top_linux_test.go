@@ -116,7 +116,7 @@ func TestTopSaysSinceWhenItKnowsNothing(t *testing.T) {
 func TestTopWithoutATerminal(t *testing.T) {
 	t.Setenv("ORRERY_ADDR", newFakeAgent(t).server.URL)
 	for token, want := range map[string][]string{
-		"":    {"All is well\n", "jobs: 3; running or waiting executions: 2\n", "RUNNING", "NEXT", "backup  12m\n"},
+		"":    {"All is well\n", "RUNNING", "NEXT", "backup  12m\n"},
 		"ill": {"2 things need attention\n", "4 of 5 members reachable", "- job backup failed"},
 	} {
 		stdout, stderr, code := run(t, "", "top", "--token", token)

@@ -18,8 +18,6 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
-	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
-	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/rabbitmqtest"
 )
 
@@ -145,63 +143,6 @@ func TestMessagesStartAJobInOrder_long(t *testing.T) {
 	)
 	s.do("booking retry order --failed")
 	s.untilFile("orders", "1", "2", "not", "JSON")
-}
-
-// Release 1.0.0 reads only the first stream of a subject.
-func TestAStreamThatAJobOfVersion6IgnoredIsReadFromTheUpgrade_upgrade(t *testing.T) {
-	former := longtest.Former(t)
-	t.Parallel()
-	check := func(_ any, err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	programs, err := live.Build{}.Make(t.Context())
-	check(nil, err)
-	cluster, err := live.New(live.Options{Programs: programs, Servers: 1, Direct: true})
-	check(nil, err)
-	t.Cleanup(func() { cluster.Close() })
-	m := cluster.Members()[0]
-	s := session{t, m.URL(), t.TempDir()}
-	broker, streams := startNATS(t)
-	for _, name := range []string{"a", "b"} {
-		check(streams.CreateStream(t.Context(), jetstream.StreamConfig{
-			Name:     name,
-			Subjects: []string{"orders." + name},
-		}))
-	}
-	send := func(stream, id string) {
-		check(streams.Publish(t.Context(), "orders."+stream, []byte(`{"id": "`+id+`"}`)))
-	}
-
-	m.Upgrade(former)
-	s.start(m)
-	s.poll(func() error { // until the new cluster has raised the version of its state
-		_, err := s.try(
-			`{name: order, triggers: [{nats: {url: "`+broker.ClientURL()+
-				`", subject: "orders.*"}}], params: {id: {}}, command: "echo $id >> `+s.dir+`/orders"}`,
-			"job apply -f -",
-			exit.OK,
-		)
-		return err
-	})
-	send("b", "ignored")
-	sent := time.Now()
-	send("a", "before")
-	s.untilFile("orders", "before")
-	s.poll(func() error {
-		if time.Since(sent) < time.Second {
-			return errors.New("an upgrade now could be in the same second")
-		}
-		return nil
-	})
-
-	m.Kill()
-	m.Upgrade(programs.Agent)
-	s.start(m)
-	send("b", "after")
-	s.untilFile("orders", "before", "after")
 }
 
 func TestAnEditLosesNoFile_long(t *testing.T) {

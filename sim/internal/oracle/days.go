@@ -1,17 +1,21 @@
 package oracle
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 )
 
-const (
-	maxMoved = 366 // how many days a due time moves at most
+const maxMoved = 366 // how many days a due time moves at most
 
-	rulesByDays  = 6 // W counts the days on which runs start, from Monday to Friday
-	rulesByDates = 8 // W counts the dates that they are for, in the month of those
+// Count says what W counts.
+type Count int
+
+// The counts.
+const (
+	Dates         Count = iota // the dates that runs are for, in the month of those
+	Starts                     // the days on which runs start, if their dates are from Monday to Friday
+	WeekdayStarts              // the days on which runs start, from Monday to Friday
 )
 
 // Days says on which local days a schedule may be due. The zero value allows all.
@@ -19,10 +23,7 @@ type Days struct {
 	Only, Except []string // entries of calendars
 	Shift        int64    // from a local day to the date that its runs are for
 	Instead      int64    // the direction in which a closed day moves; 0: it is dropped
-
-	Rules       int // by which W counts; 0: the current ones
-	FormerRules int // those for the dates before FormerUntil; 0: none
-	FormerUntil int64
+	Count        Count
 }
 
 // Entries replaces the names of calendars by their entries. Any other name is an entry itself.
@@ -63,22 +64,19 @@ type workingMonth struct {
 	workdays []int
 }
 
-// counts returns what W counts for the runs of a local day: their date or, under earlier rules, the day itself.
-func (s Days) counts(d date) (all []workingMonth) {
+// counts returns what W counts for the runs of a local day: their date, or the day itself.
+func (s Days) counts(d date) []workingMonth {
 	shift := s.Shift
 	if s.Only == nil && s.Except == nil {
 		shift = 0
 	}
-	if subject := dateOf(d.number + shift); s.rulesOn(subject) >= rulesByDates {
-		all = append(all, s.count(subject, -shift, 0))
+	switch s.Count {
+	case WeekdayStarts:
+		return []workingMonth{s.count(d, 0, 0)}
+	case Starts:
+		return []workingMonth{s.count(d, 0, shift)}
 	}
-	switch rules := s.rulesOn(d); {
-	case rules <= rulesByDays:
-		all = append(all, s.count(d, 0, 0))
-	case rules < rulesByDates:
-		all = append(all, s.count(d, 0, shift))
-	}
-	return all
+	return []workingMonth{s.count(dateOf(d.number+shift), -shift, 0)}
 }
 
 // count lists the working days in the month of d. The offsets lead from each day to the local day that must be open,
@@ -92,13 +90,6 @@ func (s Days) count(d date, toOpen, toWeekday int64) workingMonth {
 		}
 	}
 	return c
-}
-
-func (s Days) rulesOn(d date) int {
-	if s.FormerRules != 0 && d.number < s.FormerUntil {
-		return s.FormerRules
-	}
-	return cmp.Or(s.Rules, rulesByDates)
 }
 
 // in reports whether an entry of a calendar has the date: 2027-05-06, 12-24..01-01, SAT,SUN or 11-THU#4, with a label

@@ -25,20 +25,6 @@ func daysOf(shift scenario.Shift) int {
 	return 0
 }
 
-// The rules of the releases, by their numbers.
-const (
-	rulesOfRelease1 = 6
-	currentRules    = 8
-)
-
-func (v *Version) hasCurrentRules() bool { return v.Rules == 0 || v.Rules == currentRules }
-
-// FormerRules are those by which W counts in the months before a date, such as 2027-01-01. The zero value is none.
-type FormerRules struct {
-	Rules int
-	Until string
-}
-
 // daysOf returns the key days of a job or pause, by today's calendars.
 func (s *Scheduler) daysOf(d scenario.Days) oracle.Days {
 	return oracle.Days{

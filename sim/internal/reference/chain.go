@@ -17,7 +17,6 @@ type tree struct {
 	handing     []*Run            // copies of the ends that count; each stays until the one in its place has ended
 	values      map[string]string // of the root, or of its latest repair
 	corrections []*Run            // the latest repairs of other jobs, if they were given values
-	former      []int             // the numbers of the runs that have ended under an earlier release
 }
 
 // Follow is a run that is due because its parents have ended.
@@ -65,7 +64,7 @@ func (s *Scheduler) continueChain(r *Run) {
 	if t.open == 0 {
 		s.decide(r, func(needs int) bool { return needs > 1 })
 	}
-	if t.open == 0 && !s.CoarseWork {
+	if t.open == 0 {
 		s.trackOutdated(t)
 	}
 }

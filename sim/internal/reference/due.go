@@ -162,7 +162,7 @@ func (s *Scheduler) isDoneByHand(j *Job, n int) bool {
 		next = j.overdue[n]
 	}
 	isFrequent := (n > 1 && last-j.overdue[0] <= day/2) || (next != Never && next-last <= day/2)
-	if s.CoarseWork || (daysOf(j.ForDate) != 0 && isFrequent) {
+	if daysOf(j.ForDate) != 0 && isFrequent {
 		return false
 	}
 	wanted := &Run{Date: s.dateAt(j, last)}
@@ -187,7 +187,7 @@ func (s *Scheduler) isDoneByHand(j *Job, n int) bool {
 func (s *Scheduler) decideAll(j *Job, kept int, next *Version) {
 	s.Fire(j, s.Now)
 	held := s.freeAt(j) > s.Now
-	if !held && (!s.paused || s.CoarseWork) {
+	if !held && !s.paused {
 		kept = 0
 	}
 	if len(j.overdue) <= kept {
@@ -196,7 +196,7 @@ func (s *Scheduler) decideAll(j *Job, kept int, next *Version) {
 	dues := j.overdue[:len(j.overdue)-kept]
 	s.skipDue(j, len(dues), held, false)
 	w, _ := s.pauseOfJob(j, dues[len(dues)-1])
-	if held && next != nil && !s.CoarseWork && cmp.Or(w.missed, j.Misfire) != scenario.MisfireSkip {
+	if held && next != nil && cmp.Or(w.missed, j.Misfire) != scenario.MisfireSkip {
 		edited := *j
 		edited.Version = next
 		edited.next = s.dueAfter(&edited, s.Now)

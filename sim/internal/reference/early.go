@@ -8,7 +8,7 @@ import (
 // unclaimSkipped makes a due time that has fired early due again, if its run was skipped.
 func (s *Scheduler) unclaimSkipped(r *Run) {
 	j := r.Job
-	if r.Outcome != Skipped || !r.hasDueTime() || r.dueAgain || s.Former || !slices.Contains(j.claimed, r.Due) {
+	if r.Outcome != Skipped || !r.hasDueTime() || r.dueAgain || !slices.Contains(j.claimed, r.Due) {
 		return
 	}
 	j.claimed = where(j.claimed, func(due time.Duration) bool { return due != r.Due })

@@ -21,7 +21,7 @@ func (v *Version) follows(job string) bool {
 // followedAmong returns the end whose items a version takes, or nil.
 func (v *Version) followedAmong(ends []*Run) *Run {
 	for _, end := range ends {
-		if v.follows(end.Def.Name) && end.hasList() && end.endedInThisRelease() {
+		if v.follows(end.Def.Name) && end.hasList() {
 			return end
 		}
 	}
@@ -41,7 +41,7 @@ func (r *Run) itemSource() *Run {
 
 // handsItemsTo reports whether a run that has failed has items for a job all the same.
 func (r *Run) handsItemsTo(v *Version) bool {
-	return r.failed() && r.FansOut() && v.follows(r.Def.Name) && r.endedInThisRelease() &&
+	return r.failed() && r.FansOut() && v.follows(r.Def.Name) &&
 		slices.ContainsFunc(r.rows(), func(p *Part) bool { return p.succeeded() && !p.isFromOutside(r.tree) })
 }
 
@@ -159,7 +159,7 @@ func (s *Scheduler) followUp(last *Run) {
 	followers := where(s.dependents, func(j *Job) bool { return j.follows(last.Job.Name) })
 	for _, j := range append([]*Job{last.Job}, followers...) {
 		for _, old := range where(last.tree.ended, func(o *Run) bool { return o.Job == j && s.needsFollowUp(o) }) {
-			if j.followedAmong(last.tree.handing).Outcome == Cancelled && !s.CoarseWork {
+			if j.followedAmong(last.tree.handing).Outcome == Cancelled {
 				continue // nothing runs until the next repair
 			}
 			s.promote(j) // what is queued comes first

@@ -10,9 +10,9 @@ import "maps"
 func headroom(of int) int { return min(of-1, max(1, of/4)) }
 
 // leavesHeadroom reports whether the run's items must leave some capacity free for other work. That applies if the run
-// has a list of items, and its job neither sets a "parallel" limit nor keeps the rules of an earlier release.
+// has a list of items, and its job sets no "parallel" limit.
 func (r *Run) leavesHeadroom() bool {
-	return r.hasItems() && r.Def.Parallel.N == 0 && r.Def.hasCurrentRules()
+	return r.hasItems() && r.Def.Parallel.N == 0
 }
 
 // leavesHeadroom reports whether the waiting work c must leave some capacity free for other work. The first item of a

@@ -282,7 +282,7 @@ func (s *Scheduler) holdDeadline(r *Run) {
 		r.lastHeld = Never
 	}
 	switch {
-	case held && r.Def.Deadline > 0 && !s.Former:
+	case held && r.Def.Deadline > 0:
 		r.heldSince = cmp.Or(r.heldSince, s.Now)
 	case r.heldSince != 0:
 		r.heldFor += s.Now - r.heldSince
@@ -293,7 +293,7 @@ func (s *Scheduler) holdDeadline(r *Run) {
 // keepResources makes a starting run hold the cluster's resources until it ends, if it rolls through its members.
 func (s *Scheduler) keepResources(r *Run) {
 	rolls := r.FansOut() && !r.hasItems() && len(r.Parts) > r.StartsWith(r.Parts[0].Total)
-	r.keeps = rolls && s.usesClusterResource(r) && !s.Former
+	r.keeps = rolls && s.usesClusterResource(r)
 }
 
 // absenceStep says when a part is given up whose member is not there at its turn. A retry waits for the longest

@@ -10,11 +10,8 @@ import (
 )
 
 // Put creates or edits a job. It fails for a schedule that the reference cannot read, such as one with @after.
-func (s *Scheduler) Put(def scenario.Job) (*Job, error) { return s.PutKeeping(def, FormerRules{}) }
-
-// PutKeeping is Put for an edit that gives a job other rules, and leaves its months so far under the former ones.
-func (s *Scheduler) PutKeeping(def scenario.Job, former FormerRules) (*Job, error) {
-	v := &Version{Job: s.withDefaults(def), former: former}
+func (s *Scheduler) Put(def scenario.Job) (*Job, error) {
+	v := &Version{Job: s.withDefaults(def)}
 	rolls := v.fansOut() && !v.Each.Given()
 	v.several = def.Everywhere || v.count() > 1 || rolls || (def.Compat == scenario.CompatDkron && v.Everywhere)
 	v.limitsQueue = def.QueueLimit > 0
@@ -55,7 +52,7 @@ func (s *Scheduler) Together(write func()) {
 func (s *Scheduler) Enable(j *Job, enabled bool) {
 	v := *j.Version
 	v.Disabled = !enabled
-	if p := s.promise(j); p.by != Never && p.due <= s.Now && !p.triggered && !s.CoarseWork {
+	if p := s.promise(j); p.by != Never && p.due <= s.Now && !p.triggered {
 		j.promises.suspended = p.by
 	}
 	before := j.promises
@@ -135,8 +132,6 @@ func (s *Scheduler) countKept(j *Job, v *Version) (n int) {
 		return 0
 	case sameTimes(j.Job, soFar) && sameCount(j.Version, v):
 		return len(j.overdue)
-	case s.CoarseWork:
-		return 0
 	}
 	edited := *j
 	edited.Version = v
@@ -190,7 +185,7 @@ func sameTimes(a, b scenario.Job) bool {
 // sameCount reports whether W counts alike in two versions of a job with the same schedule.
 func sameCount(a, b *Version) bool {
 	mayDiffer := b.ForDate != "" && len(b.Days.Only)+len(b.Days.Except) > 0 && b.countsWorkingDays
-	return !mayDiffer || (cmp.Or(a.Rules, currentRules) == cmp.Or(b.Rules, currentRules) && a.former == b.former)
+	return !mayDiffer || a.WorkingDays == b.WorkingDays
 }
 
 // sameDuty reports whether an ephemeral job is still the same task at the same times. No zone counts as UTC.

@@ -7,7 +7,7 @@ import "slices"
 // NoteLacking records the members that a run which has just started goes without. Call it after [Scheduler.Expect].
 func (s *Scheduler) NoteLacking(r *Run, members []string) {
 	r.lacking = nil
-	if s.CoarseWork || r.Def.Ephemeral {
+	if r.Def.Ephemeral {
 		return
 	}
 	for i, m := range members {

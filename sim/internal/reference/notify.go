@@ -72,7 +72,7 @@ func (s *Scheduler) notifyEnd(r *Run, settled bool) {
 	if recovery {
 		t.missed = 0
 	}
-	restatesFailure := r.Cause == Repaired && r.Reason == "incomplete" && !r.hadAttempt() && !s.CoarseWork
+	restatesFailure := r.Cause == Repaired && r.Reason == "incomplete" && !r.hadAttempt()
 	if r.Outcome == r.former || restatesFailure {
 		return
 	}

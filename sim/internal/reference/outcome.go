@@ -53,7 +53,7 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 	if r.Phase == Closed {
 		return
 	}
-	if (outcome == Succeeded && r.lacksMembers() && !s.CoarseWork) || r.dropsDueTime(reason) {
+	if (outcome == Succeeded && r.lacksMembers()) || r.dropsDueTime(reason) {
 		s.reportMissed(r)
 	}
 	neverStarted := r.Phase != Started
@@ -63,7 +63,7 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 	if (outcome == Skipped || outcome == Cancelled) && r == r.tree.root && !r.missed && !r.ownDate {
 		r.due = 0 // any other due time makes up for one that was dropped
 	}
-	r.unapproved = r.Cause == Repaired && !s.CoarseWork && (reason == "rejected" || reason == "unapproved")
+	r.unapproved = r.Cause == Repaired && (reason == "rejected" || reason == "unapproved")
 	r.leaveArrivals()
 	r.noteTakenOver()
 	r.noteDoneMeanwhile()
@@ -84,7 +84,7 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 	cancelledBackfill := r.backfill != nil && r.backfill.cancelled && outcome == Cancelled
 	dropped := reason == "over" || (cancelledBackfill && neverStarted)
 	if outcome != Skipped && !dropped && r.standsForDate() {
-		if lacksRegular := outcome == Succeeded && r.subject != "" && j.trouble.owes(r.Date); s.CoarseWork || !lacksRegular {
+		if lacksRegular := outcome == Succeeded && r.subject != "" && j.trouble.owes(r.Date); !lacksRegular {
 			j.ends[r.Date] = r
 		}
 		if r.backfill != nil {
@@ -100,14 +100,14 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 	s.countFailure(r)
 	s.notifyEnd(r, settled)
 	r.counts = !j.deleted && !cancelledBackfill && r.taker() == nil && reason != restored
-	r.stopsChain = outcome == Succeeded && r.stopping == "user" && !s.IgnoresLateCancels
+	r.stopsChain = outcome == Succeeded && r.stopping == "user"
 	s.continueChain(r)
 	s.keepPromises()
 	if j.Ephemeral && !j.deleted && r.fullSuccess() && sameTask(r.Def.Job, j.Job) {
 		s.spend(j)
 	}
 	if b := r.backfill; b != nil && b.stopsOnFailure && r.failed() && !b.cancelled && !s.recalling {
-		b.owesRest = !s.CoarseWork
+		b.owesRest = true
 		s.cancelBackfill(b, false)
 	}
 }

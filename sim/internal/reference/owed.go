@@ -39,7 +39,7 @@ func (w work) covers(other work) bool {
 // dueOfItsOwn returns the due time of a new first run if it is one of several on its date that each count, or else 0.
 func (s *Scheduler) dueOfItsOwn(r *Run) time.Duration {
 	switch {
-	case s.CoarseWork || r.Def.Elsewhere:
+	case r.Def.Elsewhere:
 		return 0
 	case r.Cause == Backfilled:
 		return r.due // the backfill knows its other due times
@@ -59,7 +59,7 @@ func (s *Scheduler) dueOfItsOwn(r *Run) time.Duration {
 // noteInput makes a new chained run owed if a parent has handed it items or, after a success, a value.
 // After a success, so does a value or a list that is missing or does not fit.
 func (s *Scheduler) noteInput(r *Run) {
-	if !s.CoarseWork && r.takesInput() {
+	if r.takesInput() {
 		r.chain = r.tree
 		r.owed = true
 		r.firm = true
@@ -112,7 +112,7 @@ func (r *Run) isAskedFor() bool {
 
 // workOf returns what a new run is for. Later edits do not change that.
 func (s *Scheduler) workOf(r *Run) work {
-	if s.Former || r.Through != 0 { // of skipped due times, only the dates can be owed
+	if r.Through != 0 { // of skipped due times, only the dates can be owed
 		return work{}
 	}
 	w := r.work // a repair comes with that of its original
@@ -175,6 +175,6 @@ func (s *Scheduler) isDated(j *Job) bool {
 // a date.
 func (s *Scheduler) owesReadDate(j *Job, date string) bool {
 	readsLater := func(other *Job) bool { return other.ReadsDate && s.runsAfter(other, j) }
-	return !s.CoarseWork && date != "" && date != j.trouble.done &&
+	return date != "" && date != j.trouble.done &&
 		(j.ReadsDate || slices.ContainsFunc(s.dependents, readsLater))
 }

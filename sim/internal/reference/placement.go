@@ -195,7 +195,7 @@ func (s *Scheduler) matches(r *Run, m *Member) bool {
 		if !m.HasTags(scope.Members) || (user != "any" && !slices.Contains(m.Users, user)) {
 			return false
 		}
-	} else if !s.Upgraded && !s.hasFreeUser(r, m) {
+	} else if !s.hasFreeUser(r, m) {
 		return false
 	}
 	return m.HasTags(r.Def.On) && s.fits(r, m, nil) && (m.Token == nil || s.meantFor(r, m.Token))

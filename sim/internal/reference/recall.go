@@ -254,7 +254,7 @@ func (s *Scheduler) RecallStep(by time.Duration) {
 	for _, r := range s.Runs {
 		if r.hasDueTime() && r.Due > s.Now+by && r.Outcome != Skipped && !r.dueAgain {
 			r.Job.claimed = append(r.Job.claimed, r.Due)
-			if !s.Former && !r.Job.over {
+			if !r.Job.over {
 				r.Job.early = max(r.Job.early, r.Due)
 			}
 		}

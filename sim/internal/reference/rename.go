@@ -32,9 +32,6 @@ func (s *Scheduler) pausesAhead(j *Job) []*pause {
 	return where(s.pauses, func(p *pause) bool {
 		ended := (p.Until != 0 && p.Until <= s.Now) || (p.Cron == "" && p.resumed != 0)
 		holds := j.undecided() < p.end()
-		if s.Former {
-			holds = slices.ContainsFunc(p.windows, func(w window) bool { return w.has(j.undecided()) })
-		}
 		return covers(p.Definition, j) && (!ended || holds)
 	})
 }

@@ -42,12 +42,9 @@ func (s *Scheduler) Boot(j *Job, member string) {
 		return
 	}
 	s.makeWay(r)
-	switch {
-	case r.hasRoom():
+	if r.hasRoom() {
 		s.makeReady(r)
-	case s.CoarseWork:
-		s.close(r, Skipped, "overlap")
-	default:
+	} else {
 		r.queuedBoot = true
 		r.Phase = Queued
 		r.began = s.Now

@@ -14,7 +14,7 @@ import (
 // [Scheduler.ResumeAttempt]. It fails if nothing explains the loss.
 func (s *Scheduler) Lose(p *Part, reason string) error {
 	retried := p.retried
-	if reason == "shutdown" && p.Run.Def.OnLost == scenario.LostWaits && !s.RetriesAbandoned {
+	if reason == "shutdown" && p.Run.Def.OnLost == scenario.LostWaits {
 		p.final = true // no retry: the member is gone, but the attempt's process may still run
 	}
 	err := s.Report(p, Result{Reason: reason})
@@ -50,13 +50,11 @@ func (s *Scheduler) StaysLost(p *Part, n int, result Result) {
 		return
 	}
 	p.provisional = false
-	if s.Former || result.Reason != "" {
+	if result.Reason != "" {
 		return
 	}
 	s.leaveOutOfRepair(p, result)
-	if !s.CoarseWork {
-		s.stopRepeat(p, result)
-	}
+	s.stopRepeat(p, result)
 }
 
 // stopRepeat is for the late success of a part whose latest repair has parts already, or has ended. If the repair has
@@ -104,7 +102,7 @@ func (s *Scheduler) leaveOutOfRepair(p *Part, result Result) {
 		repair = repair.repairedBy
 	}
 	if repair == nil || len(repair.Parts) > 0 || !repair.hasItems() || !repair.repairsItems() ||
-		!slices.Contains(repair.again, p.Item) || (s.CoarseWork && !maps.Equal(repair.given, p.Run.given)) {
+		!slices.Contains(repair.again, p.Item) {
 		return
 	}
 	repair.again = slices.DeleteFunc(slices.Clone(repair.again), func(item Item) bool { return item == p.Item })
@@ -119,7 +117,7 @@ func (s *Scheduler) leaveOutOfRepair(p *Part, result Result) {
 // succeeded, the oldest manual run that was created since the loss to do the same work is skipped, unless it has begun.
 func (s *Scheduler) withdrawManualRun(p *Part) {
 	old := p.Run
-	if !p.resumed || p.runsAtLoss == 0 || old.Outcome != Succeeded || old.Cause == Booted || s.CoarseWork {
+	if !p.resumed || p.runsAtLoss == 0 || old.Outcome != Succeeded || old.Cause == Booted {
 		return
 	}
 	for _, r := range old.Job.open {
@@ -252,6 +250,6 @@ func (p *Part) stoppedBefore() bool { return p.N == 0 && p.outcome == Skipped }
 // isLostUnheard reports whether the attempt of p was declared lost without a result from its member, so that its
 // process may still run.
 func (s *Scheduler) isLostUnheard(p *Part) bool {
-	isAbandoned := p.result.Reason == "shutdown" && !s.RetriesAbandoned
+	isAbandoned := p.result.Reason == "shutdown"
 	return p.provisional && (p.result.Reason == "silent" || isAbandoned)
 }

@@ -60,11 +60,7 @@ func (s *Scheduler) specOf(j *Job) oracle.Spec {
 		RepeatBoth: j.Repeat == scenario.RepeatBoth,
 	}
 	spec.Days.Shift = int64(daysOf(j.ForDate))
-	spec.Days.Rules = j.Rules
-	if until, err := time.Parse(time.DateOnly, j.former.Until); err == nil {
-		spec.Days.FormerRules = j.former.Rules
-		spec.Days.FormerUntil = until.UnixNano() / int64(day)
-	}
+	spec.Days.Count = counts[j.WorkingDays]
 	if j.StartsAt != 0 {
 		spec.From = s.stamp(j.StartsAt)
 	}
@@ -105,3 +101,8 @@ func (s *Scheduler) nextOf(c *oracle.Schedule, after time.Duration) time.Duratio
 
 // stamp converts a time to unix nanoseconds.
 func (s *Scheduler) stamp(at time.Duration) int64 { return s.Start.Add(at).UnixNano() }
+
+var counts = map[scenario.WorkingDays]oracle.Count{
+	scenario.WorkingStarts: oracle.Starts,
+	scenario.WeekdayStarts: oracle.WeekdayStarts,
+}

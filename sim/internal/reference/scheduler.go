@@ -50,21 +50,6 @@ type Scheduler struct {
 	WritesPaused  bool // no job may be written; callers set it
 	ArchiveUnread bool // it may know keys that the cluster lacks since a restore, so new keys are held; callers set it
 
-	Upgraded bool // an earlier release created the cluster, so jobs without a scope may run as the users of scopes
-	Former   bool // the state still has the version of an earlier release, in which no run is owed
-
-	// RetriesAbandoned selects the behavior of the state before version 9: an attempt is retried, despite "on_lost:
-	// wait", when its member has gone without reporting a result.
-	RetriesAbandoned bool
-
-	// IgnoresLateCancels selects the behavior of the state before version 9: the jobs after a run that has succeeded
-	// despite a cancel run as after any success.
-	IgnoresLateCancels bool
-
-	// CoarseWork selects the behavior of the state before version 9: work is told apart only by its date and subject,
-	// and an edit skips the due times that the pause of the whole schedule holds.
-	CoarseWork bool
-
 	crons     map[string]*oracle.Schedule // see readCron
 	calendars map[string][]string
 	pauses    []*pause
@@ -151,7 +136,6 @@ type Version struct {
 
 	several bool // it asks for several members itself, regardless of the cluster's settings
 	zone    *time.Location
-	former  FormerRules
 
 	limitsQueue       bool // its author has written a queue_limit
 	countsWorkingDays bool // its schedule has a W
@@ -220,7 +204,6 @@ type Run struct {
 	shift      time.Duration // how far the time was stepped since its creation
 	stopsChain bool          // it has succeeded although a user had cancelled it
 	withParent bool          // it was cancelled at once, because such a run is its parent
-	forced     bool          // a user has released it under an earlier version, from everything
 	dueAgain   bool          // it was early, and a user has asked that its due time fire again
 	wasHeld    bool
 	starved    bool    // it has been overtaken for too long

@@ -49,7 +49,6 @@ func (s *Scheduler) definitions() Scheduler {
 		named:        maps.Clone(s.named),
 		paused:       s.paused,
 		WritesPaused: s.WritesPaused,
-		Upgraded:     s.Upgraded,
 		calendars:    maps.Clone(s.calendars),
 		pauses:       mapped(s.pauses, func(p *pause) *pause { return new(*p) }),
 		holds:        mapped(s.holds, func(h *hold) *hold { return new(*h) }),
@@ -93,6 +92,5 @@ func (t tree) clone() tree {
 	t.handing = slices.Clone(t.handing)
 	t.values = maps.Clone(t.values)
 	t.corrections = slices.Clone(t.corrections)
-	t.former = slices.Clone(t.former)
 	return t
 }

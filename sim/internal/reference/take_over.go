@@ -8,7 +8,7 @@ import (
 
 // takeOverRetries follows the admission of r. Among some open runs, a repair that has not started is skipped.
 func (s *Scheduler) takeOverRetries(r *Run, open []*Run) {
-	if s.CoarseWork || r.Phase == Closed || r.Cause == Repaired || !r.isAskedFor() {
+	if r.Phase == Closed || r.Cause == Repaired || !r.isAskedFor() {
 		return
 	}
 	older := where(open, r.repeats)
@@ -46,7 +46,7 @@ func (s *Scheduler) takeOverDueTime(r *Run, open []*Run) {
 // standsInFor reports whether r is a new manual run, and does the work of a scheduled or chained run that has no member.
 func (s *Scheduler) standsInFor(r, old *Run) bool {
 	isRegular := old.hasDueTime() || old.Cause == Chained
-	return !s.CoarseWork && r.Cause == Manual && r.Created == s.Now && isRegular && old.Phase < Started && r.does(old)
+	return r.Cause == Manual && r.Created == s.Now && isRegular && old.Phase < Started && r.does(old)
 }
 
 // dropsDueTime reports whether r has replaced a due time, and a person has stopped r before its start. The due time is
@@ -164,7 +164,7 @@ func (s *Scheduler) yieldToManual(r *Run) bool {
 		until = Never
 	}
 	for _, by := range slices.Backward(s.Runs) {
-		if by.Created < r.Due || r.due != 0 || s.CoarseWork {
+		if by.Created < r.Due || r.due != 0 {
 			break
 		}
 		isCandidate := by.Job == j && by.Created < until && by.isWholeByHand() && by.does(r)

@@ -77,10 +77,10 @@ func (u undone) doneBy(r *Run) bool {
 func (s *Scheduler) trackWork(r *Run) (settled bool) {
 	t := &r.Job.trouble
 	left := undoneBy(r)
-	if r.Cause == Booted && !s.CoarseWork {
+	if r.Cause == Booted {
 		left.member = r.bootedMember()
 	}
-	if !s.CoarseWork && !r.withdrawn() {
+	if !r.withdrawn() {
 		settled = s.settleItems(r) && r.Outcome == Succeeded
 		s.settleMembers(r)
 	}
@@ -101,7 +101,7 @@ func (s *Scheduler) trackWork(r *Run) (settled bool) {
 		t.undone = slices.Delete(t.undone, i, i+1)
 		t.leave(left)
 	case r.former != Open: // its first end was dealt with
-	case r.failed() && !s.CoarseWork && r.retriesOtherWork():
+	case r.failed() && r.retriesOtherWork():
 	case r.failed(), r.missed && r.Outcome == Skipped, s.wasDropped(r), r.dropsDueTime(r.Reason):
 		t.leave(left)
 	}
@@ -131,17 +131,17 @@ func (s *Scheduler) isLetGo(r *Run) bool {
 	case "user":
 		begun := r.withParent || r.hadAttempt()
 		if b := r.backfill; b != nil {
-			return s.CoarseWork || !(begun || b.owesRest || (b.cancelled && r.parents != nil))
+			return !(begun || b.owesRest || (b.cancelled && r.parents != nil))
 		}
 		return !begun
 	case "overlap", "queue_full", "replaced":
 		return !r.firm && !r.missed && !r.hadAttempt()
 	case "disabled":
-		return r.subject == "" && (!r.ownDate || s.CoarseWork) && !s.isDated(r.Job)
+		return r.subject == "" && !r.ownDate && !s.isDated(r.Job)
 	case "early", "over":
 		return r.subject == "" || r.Job.Ephemeral
 	}
-	return s.CoarseWork && !slices.Contains([]string{"piled_up", "unmet", "unapproved"}, r.Reason)
+	return false
 }
 
 func (r *Run) hadAttempt() bool {
@@ -156,7 +156,7 @@ func (s *Scheduler) reportLostWork(r, newcomer *Run) {
 		return o != r && o.stopping == "" && (sameWork(r, o) || (!r.isOwn() && !o.isOwn() && apart < 12*time.Hour))
 	}
 	switch {
-	case s.CoarseWork, !r.owed, r.stopping != "", r.Job.LatestOnly && newcomer.number > r.number:
+	case !r.owed, r.stopping != "", r.Job.LatestOnly && newcomer.number > r.number:
 	case !r.isOwn() && (r.due != 0 || r.Job.hasDone(r.Date)):
 	case !slices.ContainsFunc(r.Job.open, standsIn):
 		s.reportMissed(r)
@@ -233,16 +233,16 @@ func (s *Scheduler) settleWork(r *Run) bool {
 		t.done = max(t.done, r.Date)
 	}
 	before := len(t.undone)
-	isDone := func(u undone) bool { return u.doneBy(r) && (s.CoarseWork || !u.lacksItemsOf(r)) }
+	isDone := func(u undone) bool { return u.doneBy(r) && !u.lacksItemsOf(r) }
 	hasOwn := slices.ContainsFunc(t.undone, func(u undone) bool { return u.owed && isDone(u) })
 	for _, u := range where(t.undone, isDone) {
-		if u.run.Date == r.Date && !u.continuedBy(r) && !s.CoarseWork {
+		if u.run.Date == r.Date && !u.continuedBy(r) {
 			u.run.doer = r
 		}
 	}
 	t.undone = slices.DeleteFunc(t.undone, isDone)
 	i := slices.IndexFunc(t.undone, func(u undone) bool { return u.sawSameInput(r) })
-	if i >= 0 && !hasOwn && !s.CoarseWork && !r.hasList() {
+	if i >= 0 && !hasOwn && !r.hasList() {
 		t.undone[i].run.doer = r
 		t.undone = slices.Delete(t.undone, i, i+1)
 	}

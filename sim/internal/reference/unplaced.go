@@ -123,7 +123,7 @@ func (s *Scheduler) expiry(r *Run) time.Duration {
 // AwaitsFirstPart reports whether a run that fans out has parts, and none has an attempt yet. If it is too late, it is
 // skipped when the first would get one.
 func (s *Scheduler) AwaitsFirstPart(r *Run) bool {
-	return !s.Former && r.Phase == Started && r.FansOut() &&
+	return r.Phase == Started && r.FansOut() &&
 		!slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.N > 0 })
 }
 

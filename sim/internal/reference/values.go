@@ -67,7 +67,7 @@ func (r *Run) value(p scenario.Param) string {
 func (r *Run) emptyResult(p scenario.Param) string {
 	for _, parent := range r.parents {
 		meant := strings.HasPrefix(p.From, parent.Def.Name+".") || (len(r.parents) == 1 && !strings.Contains(p.From, "."))
-		if meant && parent.endedInThisRelease() && parent.hasList() &&
+		if meant && parent.hasList() &&
 			!slices.ContainsFunc(parent.rows(), func(p *Part) bool { return p.standing != letGo }) {
 			return "{}"
 		}
@@ -85,13 +85,11 @@ func merged(first, second map[string]string) map[string]string {
 
 // lacksSource reports whether a parameter names a job that was added to needs too late for a chained run.
 func (r *Run) lacksSource(p scenario.Param) bool {
-	return slices.ContainsFunc(r.parents, (*Run).endedInThisRelease) && r.Def.Schedule.Join != scenario.JoinAny &&
+	return len(r.parents) > 0 && r.Def.Schedule.Join != scenario.JoinAny &&
 		slices.ContainsFunc(r.Def.Schedule.Needs, func(n scenario.Need) bool {
 			return strings.HasPrefix(p.From, n.Job+".") && r.parentsNamed(n.Job) == nil
 		})
 }
-
-func (r *Run) endedInThisRelease() bool { return !slices.Contains(r.tree.former, r.number) }
 
 func (r *Run) parentsNamed(name string) []*Run {
 	return where(r.parents, func(o *Run) bool { return o.Def.Name == name })
@@ -108,7 +106,7 @@ func (r *Run) handed(path string) (value string) {
 	for _, need := range r.Def.Schedule.Needs {
 		parents = append(parents, r.parentsNamed(need.Job)...)
 	}
-	for _, parent := range append(parents, where(r.formerParents(), (*Run).endedInThisRelease)...) {
+	for _, parent := range append(parents, r.formerParents()...) {
 		name := strings.TrimPrefix(path, parent.Def.Name+".")
 		if r.source != nil && parent == r.followed() {
 			value = cmp.Or(value, r.source.ownResult(name))
@@ -137,14 +135,8 @@ func (s *Scheduler) handDown(r *Run) {
 		t.handing = where(t.handing, func(o *Run) bool { return o.Def.Name != r.Def.Name })
 		t.corrections = where(t.corrections, func(o *Run) bool { return o.Job != r.Job })
 	}
-	if s.Former {
-		t.former = append(t.former, r.number)
-	}
 	if r.counts {
 		t.handing = append(t.handing, r.frozen())
-	}
-	if s.Former && replaces && len(t.values) > 0 {
-		return // under an earlier release, a chain keeps its first values
 	}
 	if r.parents == nil {
 		t.values = map[string]string{}
@@ -196,7 +188,7 @@ func (s *Scheduler) handedTo(t *tree, j *Job) map[string]string {
 // refreshValues gives a chained run the current values of its chain, if that still satisfies its needs.
 func (s *Scheduler) refreshValues(r *Run) {
 	parents := where(r.tree.handing, func(o *Run) bool { return names(r.Def.Schedule.Needs, o.Job) })
-	if !s.Former && r.parents != nil && r.Def.satisfiedBy(parents) {
+	if r.parents != nil && r.Def.satisfiedBy(parents) {
 		r.parents = append(r.formerParents(), parents...)
 		r.inherited = s.handedTo(r.tree, r.Job)
 	}

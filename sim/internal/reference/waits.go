@@ -47,7 +47,7 @@ func (v *Version) lineLimit() int {
 	switch {
 	case v.ResourceQueue > 0:
 		return v.ResourceQueue
-	case v.StartDeadline > 0, v.Rules == rulesOfRelease1:
+	case v.StartDeadline > 0:
 		return math.MaxInt
 	}
 	return maxInLine
@@ -92,7 +92,7 @@ func (s *Scheduler) awaited(r *Run) bool { return s.unmet(r) == nil }
 
 // unmet returns the jobs that a run has to wait for.
 func (s *Scheduler) unmet(r *Run) []scenario.Need {
-	if r.forced || r.Cause == Manual || r.Cause == Booked || r.Cause == Repaired || r.Cause == Booted {
+	if r.Cause == Manual || r.Cause == Booked || r.Cause == Repaired || r.Cause == Booted {
 		return nil
 	}
 	return where(r.Job.WaitsFor, func(n scenario.Need) bool {
@@ -180,7 +180,6 @@ const (
 
 // Release lets a run pass the jobs that it waits for now, and what holds it now for as long as that lasts.
 func (s *Scheduler) Release(r *Run) {
-	r.forced = r.forced || s.Former
 	r.waived = append(r.waived, s.obstacles(r)...)
 	if r.Phase == Waiting {
 		for _, n := range s.unmet(r) {
@@ -270,7 +269,7 @@ func (s *Scheduler) mustHold(r *Run) bool {
 // obstacles names what holds a run unless a user has released it from that.
 func (s *Scheduler) obstacles(r *Run) (names []string) {
 	byPerson := r.Cause == Manual || (r.Cause == Repaired && !r.repair.FollowUp)
-	if r.forced || r.Def.Elsewhere || byPerson || r.Cause == Booted {
+	if r.Def.Elsewhere || byPerson || r.Cause == Booted {
 		return nil
 	}
 	for _, h := range s.holdsOf(r) {
@@ -337,5 +336,5 @@ func (s *Scheduler) followEdit(r *Run) {
 
 // isRequested reports whether a chained run is owed for its own values or a chosen date, or a person has started its chain.
 func (s *Scheduler) isRequested(r *Run) bool {
-	return (r.keepsTurn() && (r.subject != "" || r.ownDate)) || (r.isAskedFor() && !s.CoarseWork)
+	return (r.keepsTurn() && (r.subject != "" || r.ownDate)) || r.isAskedFor()
 }

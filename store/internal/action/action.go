@@ -79,10 +79,6 @@ const (
 // NoteRollback records that the state was found to be older than the history in its own archive.
 const NoteRollback = archive.ActionRollback
 
-// DismissDropped records that a person has dismissed the warning about dropped writes: confirmed writes of jobs that
-// release 1.0.0 lost when it replayed an older log.
-const DismissDropped = "dismiss_dropped_writes"
-
 // Redefinitions are the actions that change what a stored job does, or keep it from running.
 var Redefinitions = []string{UpdateJob, RenameJob, DisableJob, DeleteJob, PutPause}
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/attention"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
@@ -23,7 +22,6 @@ import (
 // problem of that kind is noticed. A lasting acknowledgement survives successes until it expires.
 
 var acknowledgeCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Acknowledge]{
-	Since: feature.Acknowledge,
 	Permit: func(tx *txn.Tx, command *orrerypb.Acknowledge) error {
 		return tx.CheckRoleOnJob(access.RoleRun, command.Job)
 	},
@@ -60,10 +58,8 @@ func acknowledge(tx *txn.Tx, command *orrerypb.Acknowledge) *orrerypb.Answer {
 			UntilNs: facts.AddCapped(tx.At, command.ForNs),
 			Scope:   j.Scope,
 		}
-		if tx.Has(feature.Owed) {
-			j.Acknowledgement.Lasting = command.Lasting
-			j.Acknowledgement.Scopes = tx.Rights.Where(access.RoleRun)
-		}
+		j.Acknowledgement.Lasting = command.Lasting
+		j.Acknowledgement.Scopes = tx.Rights.Where(access.RoleRun)
 	}
 	tx.SaveJob(j)
 	tx.EmitJob(j, &orrerypb.Event{Kind: event.Acknowledged})
@@ -91,14 +87,10 @@ func unacknowledgeCured(tx *txn.Tx, j *txn.Job) {
 	}
 	Unacknowledge(j, func(kind attention.Kind) bool {
 		switch kind {
-		case attention.Trigger, attention.Notification, attention.Held:
+		case attention.Trigger, attention.Notification, attention.Held, attention.Disabled, attention.Secret:
 			return false
-		case attention.Disabled, attention.Secret:
-			// A success resolves neither. But earlier releases remove every kind that they do not know, and all
-			// servers must reach the same state.
-			return !tx.Has(feature.Owed)
 		case attention.Stuck:
-			return !tx.Has(feature.Stuck) || !hasOpenCreatedBy(tx, j, j.Acknowledgement.AtNs)
+			return !hasOpenCreatedBy(tx, j, j.Acknowledgement.AtNs)
 		case attention.Approval:
 			return j.Unapproved == 0
 		case attention.Late:
@@ -109,7 +101,7 @@ func unacknowledgeCured(tx *txn.Tx, j *txn.Job) {
 			return j.Undone == 0
 		case attention.Stranded:
 			// Only the failed job earlier in the chain knows whether this success was for the stranded work.
-			return !tx.Has(feature.Owed)
+			return false
 		}
 		return true
 	})

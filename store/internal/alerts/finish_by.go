@@ -2,7 +2,6 @@ package alerts
 
 import (
 	"github.com/orrery-scheduler/orrery/internal/attention"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -22,7 +21,7 @@ func RenewFinishCheck(tx *txn.Tx, j *txn.Job) {
 		j.PromisedDueNs = 0
 		tx.SetFinishCheck(j, &orrerypb.FinishCheck{AfterNs: after})
 	case !wanted && j.Finish != nil:
-		if j.Disabled && j.Finish.DueNs <= tx.At && tx.Has(feature.KeptPromises) {
+		if j.Disabled && j.Finish.DueNs <= tx.At {
 			j.PromisedDueNs = j.Finish.DueNs
 		}
 		tx.SetFinishCheck(j, nil)
@@ -59,9 +58,7 @@ func ScheduleFinishChecks(tx *txn.Tx, at int64) {
 // job's own webhook and one for the receivers that the members have configured, if they subscribe to late jobs.
 func ReportLate(tx *txn.Tx, j *txn.Job, late *orrerypb.Forecast) {
 	j.Late = late
-	if tx.Has(feature.LateOnce) {
-		j.ReportedByNs = late.ByNs
-	}
+	j.ReportedByNs = late.ByNs
 	// An earlier acknowledgement of lateness was for another promise, and must not silence this report.
 	Unacknowledge(j, func(kind attention.Kind) bool { return kind == attention.Late })
 	addTrouble(tx, j, job.NewsLate)

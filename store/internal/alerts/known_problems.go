@@ -11,7 +11,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -32,10 +31,6 @@ import (
 const maxKnownProblems = 1000
 
 var acknowledgeProblemCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.AcknowledgeProblem]{
-	Since: feature.Problems,
-	Fields: func(command *orrerypb.AcknowledgeProblem) feature.Feature {
-		return pick.If(hasSightings(command), feature.Sightings, 0)
-	},
 	Permit: func(tx *txn.Tx, command *orrerypb.AcknowledgeProblem) error {
 		if hasSightings(command) {
 			return tx.CheckAdmin()
@@ -68,6 +63,9 @@ var acknowledgeProblemCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.A
 func acknowledgeProblem(tx *txn.Tx, command *orrerypb.AcknowledgeProblem) *orrerypb.Answer {
 	if hasSightings(command) {
 		return recordSightings(tx, command)
+	}
+	if !command.Withdraw && endUpgradeNote(tx, command) {
+		return apply.Changed()
 	}
 	known := loadKnownProblem(tx.KV, command.Id)
 	if command.Withdraw {
@@ -104,6 +102,18 @@ func acknowledgeProblem(tx *txn.Tx, command *orrerypb.AcknowledgeProblem) *orrer
 		},
 	})
 	return apply.Changed()
+}
+
+// endUpgradeNote deletes the note of a conversion that a command acknowledges, and reports whether there was one. Unlike
+// other problems, it cannot come back.
+func endUpgradeNote(tx *txn.Tx, command *orrerypb.AcknowledgeProblem) bool {
+	job, isOfNote := strings.CutPrefix(command.Id, attention.UpgradeProblem)
+	key := records.UpgradeNotes.Key(job)
+	if note := records.Load[orrerypb.UpgradeNote](tx.KV, key); !isOfNote || note == nil || note.Scope != command.Scope {
+		return false
+	}
+	tx.KV.Del(key)
+	return true
 }
 
 // hasSightings reports whether a command is the leader's report, and not an acknowledgement.

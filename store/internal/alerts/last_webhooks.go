@@ -3,7 +3,6 @@ package alerts
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -22,7 +21,7 @@ func KeepLastWebhooks(tx *txn.Tx, deleted ...*txn.Job) {
 			edited[j.Uid] = j
 		}
 	}
-	if len(edited) == 0 || !tx.Has(feature.Positions) {
+	if len(edited) == 0 {
 		return
 	}
 	isEdited := func(uid uint64) bool { return edited[uid] != nil }
@@ -41,7 +40,7 @@ func KeepLastWebhooks(tx *txn.Tx, deleted ...*txn.Job) {
 // followLastWebhook gives a new notification the webhook of those that wait, if its execution has outlived both an edit
 // and the deletion of its job. Otherwise the leader would take the former webhook for a correction of the waiting ones.
 func followLastWebhook(tx *txn.Tx, x *txn.Execution, n *orrerypb.Notification) {
-	if n.Webhook == nil || !tx.Has(feature.Positions) {
+	if n.Webhook == nil {
 		return
 	}
 	if j := tx.Job(x.Uid); j == nil || !j.Deleted || j.Version == x.JobVersion {

@@ -5,7 +5,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -31,9 +30,6 @@ const (
 // NotifyStart queues a notification that an execution has started: one for the job's own webhook and one for the
 // shared receivers, each only if it is wanted.
 func NotifyStart(tx *txn.Tx, x *txn.Execution) {
-	if !tx.Has(feature.StartNotices) {
-		return
-	}
 	notify := x.Def.Job.Notify
 	own, members := notify.NotifiesStart(Subscriptions(tx, x.Scope))
 	if own {
@@ -41,9 +37,7 @@ func NotifyStart(tx *txn.Tx, x *txn.Execution) {
 	}
 	if members {
 		n := &orrerypb.Notification{Kind: NotificationBefore}
-		if tx.Has(feature.Alerts) {
-			n.Audience = uint32(notify.StartAudience())
-		}
+		n.Audience = uint32(notify.StartAudience())
 		Enqueue(tx, x, n)
 	}
 }
@@ -51,34 +45,11 @@ func NotifyStart(tx *txn.Tx, x *txn.Execution) {
 // NotifyEnd queues the wanted notifications that an execution has ended. The execution must not be a skip. end is the
 // result of [RecordEnd].
 func NotifyEnd(tx *txn.Tx, x *txn.Execution, end job.Occasion) {
-	switch {
-	case !tx.Has(feature.StartNotices):
-		Outbox(tx).Add(&orrerypb.Notification{
-			Kind:      NotificationClosed,
-			Job:       x.JobName,
-			Execution: x.Id,
-			Outcome:   x.Outcome,
-		})
-		return
-	case tx.Has(feature.QuietMarks) && onlyRestatesFailure(x):
-		return
-	case tx.Has(feature.Alerts):
-		notifyOccasion(tx, x, NotificationAfter, execution.Reason(x.Reason), end)
+	if onlyRestatesFailure(x) {
 		return
 	}
-	// Versions 2 to 4 choose the receivers by the outcome alone.
-	notify := x.Def.Job.Notify
-	own, members := notify.NotifiesEnd(Subscriptions(tx, x.Scope), execution.Outcome(x.Outcome))
-	if own {
-		Enqueue(tx, x, &orrerypb.Notification{
-			Kind:    NotificationAfter,
-			Reason:  x.Reason,
-			Webhook: x.Def.Record.Job.Notify.After,
-		})
-	}
-	if members {
-		Enqueue(tx, x, &orrerypb.Notification{Kind: NotificationAfter, Reason: x.Reason})
-	}
+	notifyOccasion(tx, x, NotificationAfter, execution.Reason(x.Reason), end)
+
 }
 
 // onlyRestatesFailure reports whether x is a repair that has run nothing, and fails only because items are still
@@ -90,7 +61,7 @@ func onlyRestatesFailure(x *txn.Execution) bool {
 // notifyOccasion queues a notification about an execution for the job's own webhook and for the shared receivers, each
 // only if it wants to hear of the occasion. It reports whether anything was queued.
 func notifyOccasion(tx *txn.Tx, x *txn.Execution, kind string, reason execution.Reason, o job.Occasion) bool {
-	own, members := receivers(tx.Meta, &x.Def.Job, Subscriptions(tx, x.Scope), o)
+	own, members := x.Def.Job.Receivers(Subscriptions(tx, x.Scope), o)
 	if own {
 		Enqueue(tx, x, &orrerypb.Notification{
 			Kind:     kind,
@@ -119,19 +90,6 @@ func hasOutput(tx *txn.Tx, x *txn.Execution) bool {
 	})
 }
 
-// receivers is [job.Job.Receivers] by the rules of the state's version.
-func receivers(
-	meta *orrerypb.StateMeta, j *job.Job, cluster job.ClusterNotify, o job.Occasion,
-) (own bool, members job.Audience) {
-	switch {
-	case feature.Has(meta.Version, feature.StuckAlways):
-		return j.Receivers(cluster, o)
-	case feature.Has(meta.Version, feature.MissedAlerts):
-		return job.FormerReceivers(*j, cluster, o)
-	}
-	return j.Notify.Receivers(cluster, o)
-}
-
 // Enqueue completes n with the identity and a summary of the execution, and adds n to the outbox. The notification can
 // thus be sent even after the execution has left the history. The caller sets n.Webhook from the job version that the
 // execution runs under, or leaves it nil to address the shared receivers.
@@ -141,10 +99,8 @@ func Enqueue(tx *txn.Tx, x *txn.Execution, n *orrerypb.Notification) {
 	n.Execution = x.Id
 	n.Outcome = x.Outcome
 	n.Scope = x.Scope
-	if tx.Has(feature.NoticeRecord) {
-		n.Record = summaryOf(tx, x)
-		n.Admin = n.Webhook != nil && x.Def.Record.Admin
-	}
+	n.Record = summaryOf(tx, x)
+	n.Admin = n.Webhook != nil && x.Def.Record.Admin
 	followLastWebhook(tx, x, n)
 	Outbox(tx).Add(n)
 }
@@ -165,7 +121,7 @@ func subscriptionsIn(s *txn.State, t *kv.Tx, meta *orrerypb.StateMeta, scope str
 	// Receivers that are stored as secrets want the same notifications as a scope's receivers, so treat them as a
 	// scope.
 	var cluster access.Scope
-	if feature.Has(meta.Version, feature.Receivers) && t.Count(records.Secrets.Prefix) > 0 {
+	if t.Count(records.Secrets.Prefix) > 0 {
 		cluster.Notify = secrets.ReceiverServices(t)
 	}
 	return s.Catalog.Scope(scope).Notifies(cluster.Notifies(wire.ToConfig(meta.Config).Notify))

@@ -4,14 +4,12 @@ import (
 	"cmp"
 
 	"github.com/orrery-scheduler/orrery/internal/attention"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
 var countCallsCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.CountCalls]{
-	Since:     feature.Problems,
 	AdminOnly: true,
 	Apply:     countCalls,
 	NoAudit:   apply.Internal,

@@ -1,7 +1,6 @@
 package alerts
 
 import (
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -16,7 +15,7 @@ import (
 // the alert, or the job has neither a threshold nor a usual duration. Nor does it if the execution was already
 // reported as slow, and starts again after a withdrawn attempt. The caller saves the execution.
 func StartSlowTimer(tx *txn.Tx, x *txn.Execution) {
-	if !tx.Has(feature.Alerts) || x.Watch.GetSlow() {
+	if x.Watch.GetSlow() {
 		return
 	}
 	notify := x.Def.Job.Notify
@@ -31,7 +30,6 @@ func StartSlowTimer(tx *txn.Tx, x *txn.Execution) {
 }
 
 var slowCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Slow]{
-	Since:     feature.Alerts,
 	AdminOnly: true,
 	Apply:     reportSlow,
 	NoAudit:   apply.Internal,

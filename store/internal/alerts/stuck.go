@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/attention"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -20,13 +19,6 @@ import (
 // leader detects that. The state remembers one stuck execution for each job, to avoid repeating the notification.
 
 var stuckCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Stuck]{
-	Since: feature.Stuck,
-	Fields: func(command *orrerypb.Stuck) feature.Feature {
-		if command.Beside > 0 || command.Fills != "" {
-			return feature.Piles
-		}
-		return 0
-	},
 	AdminOnly: true,
 	Apply:     reportStuck,
 	NoAudit:   apply.Internal,
@@ -55,7 +47,7 @@ func reportStuck(tx *txn.Tx, command *orrerypb.Stuck) *orrerypb.Answer {
 // alerts, and no execution of the job that was reported earlier is still stuck.
 func ShouldReportStuck(s *txn.State, t *kv.Tx, j *orrerypb.JobState, x *orrerypb.ExecutionRecord) bool {
 	cluster := subscriptionsIn(s, t, s.Meta, x.Scope)
-	_, members := receivers(s.Meta, &s.Definition(t, x.Uid, x.JobVersion).Job, cluster, job.Occasion{News: job.NewsStuck})
+	_, members := s.Definition(t, x.Uid, x.JobVersion).Job.Receivers(cluster, job.Occasion{News: job.NewsStuck})
 	return members == job.AudienceAll && stuckRun(t, j) == 0
 }
 

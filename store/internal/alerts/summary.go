@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -52,24 +51,20 @@ func summaryOf(tx *txn.Tx, x *txn.Execution) *orrerypb.ExecutionRecord {
 		// The digest identifies the request for approval, which is only sent while it is unanswered.
 		summary.Approval = &orrerypb.Approval{Digest: x.Approval.Digest}
 	}
-	if tx.Has(feature.Holds) {
-		summary.Backfill = x.Backfill
-		summary.Held = x.Held
-		summary.HeldBy = x.HeldBy
-	}
-	if tx.Has(feature.NoticeOrigin) {
-		addOrigin(tx, summary, x)
-	}
+	summary.Backfill = x.Backfill
+	summary.Held = x.Held
+	summary.HeldBy = x.HeldBy
+	addOrigin(tx, summary, x)
 	addSlots(tx, summary, x)
 	return summary
 }
 
 // addSlots adds the outcomes of an execution's slots to its summary. Only the decisive slot, which is the first with
-// the execution's own outcome, keeps its output. Before version 6 the summary has no other slot.
+// the execution's own outcome, keeps its output.
 func addSlots(tx *txn.Tx, summary *orrerypb.ExecutionRecord, x *txn.Execution) {
 	decisive := max(0, slices.IndexFunc(x.Slots, func(s *orrerypb.SlotRecord) bool { return s.Outcome == x.Outcome }))
 	for i, slot := range x.Slots {
-		if i != decisive && (!tx.Has(feature.NoticeSlots) || len(summary.Slots) >= maxNoticeSlots) {
+		if i != decisive && len(summary.Slots) >= maxNoticeSlots {
 			continue
 		}
 		// A fan-out lists only its failed slots. The counts in Progress cover the rest.

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
@@ -28,7 +27,7 @@ var Commands = []txn.Command{
 // Call RecordEnd before [stats.CountEnd], because the trouble may be inferred from the job's previous outcome.
 func RecordEnd(tx *txn.Tx, j *txn.Job, x *txn.Execution, settled bool) job.Occasion {
 	o := job.Occasion{Ended: execution.Outcome(x.Outcome)}
-	if !tx.Has(feature.Alerts) || o.Ended == execution.OutcomeSkipped {
+	if o.Ended == execution.OutcomeSkipped {
 		return o
 	}
 	switch outdated := stats.IsOutdated(tx, j, x); {
@@ -41,7 +40,7 @@ func RecordEnd(tx *txn.Tx, j *txn.Job, x *txn.Execution, settled bool) job.Occas
 			o.News |= job.NewsMissed // the execution failed without ever starting
 		}
 		addTrouble(tx, j, o.News)
-	case x.Backfill != 0 && tx.Has(feature.Holds) && !settled:
+	case x.Backfill != 0 && !settled:
 		// A backfill's run for one date is no recovery from a problem on another date.
 		addTrouble(tx, j, 0)
 	case o.Ended == execution.OutcomeSucceeded && !otherIsSlowOrStuck(tx, j, x) && !tx.Knob("forget-trouble"):
@@ -62,9 +61,6 @@ func addTrouble(tx *txn.Tx, j *txn.Job, news job.News) {
 // tryRecover clears a job's trouble after a success, and returns the problems that have ended. While the job is late
 // or has undone work, the trouble stays and the result is 0.
 func tryRecover(tx *txn.Tx, j *txn.Job) (problems job.News) {
-	if !tx.Has(feature.Owed) {
-		j.Late = nil
-	}
 	unacknowledgeCured(tx, j)
 	if j.Late != nil || HasUndoneRuns(tx, j) {
 		addTrouble(tx, j, 0)
@@ -105,7 +101,7 @@ const MissedAgain = 20 * time.Hour
 // deadline. An ordinary skip by the overlap policy is no miss: if the blocking execution is slow, that has its own
 // alert.
 func ReportMissed(tx *txn.Tx, j *txn.Job, x *txn.Execution, reason execution.Reason) {
-	if !tx.Has(feature.Alerts) || x.Missed || x.Backfill != 0 {
+	if x.Missed || x.Backfill != 0 {
 		return
 	}
 	x.Missed = true
@@ -128,7 +124,7 @@ func ReportMissed(tx *txn.Tx, j *txn.Job, x *txn.Execution, reason execution.Rea
 // ReportAway reports a roll as missed if it is about to succeed without members that were away. Like any undone work,
 // those members delay the job's recovery. The caller saves the execution.
 func ReportAway(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
-	if tx.Has(feature.AwayAlerts) && items.Count(x.Others, items.Away.Is) > 0 {
+	if items.Count(x.Others, items.Away.Is) > 0 {
 		ReportMissed(tx, j, x, execution.Reason(items.ReasonAway))
 	}
 }

@@ -6,30 +6,15 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // Subject is what a command is applied to. It embeds a [Context].
 type Subject interface{ CheckAdmin() error }
 
-// Command declares the command with the body B, which is applied to a T. Its version, its senders and its audit row
-// have no defaults: [Declare] panics if one is left out. Each function must accept a nil body, except Apply and Audit.
+// Command declares the command with the body B, which is applied to a T. Its senders and its audit row have no
+// defaults: [Declare] panics if one is left out. Each function must accept a nil body, except Apply and Audit.
 type Command[T Subject, B proto.Message] struct {
-	// Since is the feature that brought the command. An earlier state refuses it.
-	Since feature.Feature
-
-	// Fields returns the newest feature whose fields are set in a body, or 0. An earlier state refuses it. Optional.
-	Fields func(B) feature.Feature
-
-	// Texts is like Fields, for a meaning that a feature gave to a user's text. It counts only if the proposer knew
-	// that meaning: an earlier release has accepted the same text, and its entry must keep its effect. Optional.
-	Texts func(B) feature.Feature
-
-	// PassedOn is like Fields, for fields that an earlier leader passes on without knowing them. Its entry must keep
-	// its effect too, so only the proposer demands the feature. Optional.
-	PassedOn func(B) feature.Feature
-
 	// Permit checks that the author may send a body. Set it, or AdminOnly.
 	Permit func(T, B) error
 
@@ -92,10 +77,6 @@ func Declare[T Subject, B proto.Message](c Command[T, B]) Row[T] {
 		return c.Audit(t, body.(B), answer)
 	}
 	return Row[T]{body, Command[T, proto.Message]{
-		Since:     c.Since,
-		Fields:    forAnyBody(c.Fields),
-		Texts:     forAnyBody(c.Texts),
-		PassedOn:  forAnyBody(c.PassedOn),
 		Permit:    permit,
 		AdminOnly: c.AdminOnly,
 		Basis:     forAnyBody(c.Basis),
@@ -107,8 +88,6 @@ func Declare[T Subject, B proto.Message](c Command[T, B]) Row[T] {
 
 func (c Command[T, B]) problem() string {
 	switch {
-	case c.Since == 0:
-		return "has no Since"
 	case (c.Permit != nil) == c.AdminOnly:
 		return "needs either Permit or AdminOnly"
 	case c.Apply == nil:
@@ -133,10 +112,6 @@ func forAnyBody[B proto.Message, R any](of func(B) R) func(proto.Message) R {
 func Through[T, S Subject](subject func(T) S, rows ...Row[S]) (all []Row[T]) {
 	for _, r := range rows {
 		all = append(all, Row[T]{r.body, Command[T, proto.Message]{
-			Since:     r.Since,
-			Fields:    r.Fields,
-			Texts:     r.Texts,
-			PassedOn:  r.PassedOn,
 			Permit:    func(t T, body proto.Message) error { return r.Permit(subject(t), body) },
 			AdminOnly: r.AdminOnly,
 			Basis:     r.Basis,

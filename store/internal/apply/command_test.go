@@ -7,7 +7,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -15,7 +14,6 @@ type fire = Command[*Context, *orrerypb.Fire]
 
 func complete() fire {
 	return fire{
-		Since:     feature.Basics,
 		AdminOnly: true,
 		Apply:     func(*Context, *orrerypb.Fire) *orrerypb.Answer { return Changed() },
 		NoAudit:   Internal,
@@ -31,7 +29,6 @@ func panicOf(do func()) (text string) {
 func TestADeclarationLeavesNothingToADefault(t *testing.T) {
 	permit := func(*Context, *orrerypb.Fire) error { return nil }
 	for want, breaks := range map[string][]func(*fire){
-		"has no Since": {func(c *fire) { c.Since = 0 }},
 		"has no Apply": {func(c *fire) { c.Apply = nil }},
 		"needs either Permit or AdminOnly": {
 			func(c *fire) { c.AdminOnly = false }, func(c *fire) { c.Permit = permit },

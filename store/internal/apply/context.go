@@ -31,14 +31,11 @@ type Context struct {
 // Bugs are faults that tests and simulations plant. The zero value has none.
 type Bugs struct {
 	Knobs   map[string]bool       // rules that are broken, by name
-	Early   uint32                // a version whose features apply before the state is raised to it
 	OnEvent func(*orrerypb.Event) // sees each event, and may panic
 }
 
 // Has reports whether the state has a feature.
-func (c *Context) Has(f feature.Feature) bool {
-	return feature.Has(max(c.Meta.Version, c.Bugs.Early), f)
-}
+func (c *Context) Has(f feature.Feature) bool { return feature.Has(c.Meta.Version, f) }
 
 // Knob reports whether a rule is broken on purpose.
 func (c *Context) Knob(name string) bool { return c.Bugs.Knobs[name] }

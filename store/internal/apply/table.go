@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -27,7 +26,6 @@ func NewTable[T Subject](groups ...[]Row[T]) *Table[T] {
 		t.rows[r.body] = &r
 	}
 	t.unknown = Declare(Command[T, *orrerypb.Command]{
-		Since:     feature.Basics,
 		AdminOnly: true,
 		Apply:     func(T, *orrerypb.Command) *orrerypb.Answer { panic(UnknownCommand{}) },
 		NoAudit:   Internal,

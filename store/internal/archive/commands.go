@@ -6,7 +6,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -49,7 +48,6 @@ func forgetFailures(a *orrerypb.ArchiveState) {
 }
 
 var flushCommand = apply.Declare(apply.Command[Writer, *orrerypb.FlushArchive]{
-	Since:     feature.Archive,
 	AdminOnly: true,
 	Apply:     Writer.flush,
 	Audit: func(w Writer, _ *orrerypb.FlushArchive, _ *orrerypb.Answer) *orrerypb.AuditRecord {
@@ -64,9 +62,7 @@ func (w Writer) flush(*orrerypb.FlushArchive) *orrerypb.Answer {
 	}
 	a := w.Meta.Archive
 	a.Flush = a.LastRow
-	if w.Has(feature.FailedFlushes) {
-		a.Awaited = a.LastRow + 1 // its own audit entry
-	}
+	a.Awaited = a.LastRow + 1 // its own audit entry
 	return &orrerypb.Answer{Changed: true, Rows: a.Rows}
 }
 
@@ -79,7 +75,6 @@ func (w Writer) auditFailedFlush() {
 }
 
 var sealCommand = apply.Declare(apply.Command[Writer, *orrerypb.Seal]{
-	Since:     feature.Archive,
 	AdminOnly: true,
 	Apply:     Writer.seal,
 	NoAudit:   apply.Internal,
@@ -106,22 +101,18 @@ func (w Writer) seal(*orrerypb.Seal) *orrerypb.Answer {
 		}
 		file.Last = n
 		size += int64(len(value))
-		if w.Has(feature.ArchiveGaps) { // no file has anything later, even if the time has stepped back
-			a.SealedNs = max(a.SealedNs, times.latest)
-		}
+		// no file has anything later, even if the time has stepped back
+		a.SealedNs = max(a.SealedNs, times.latest)
 		return size < w.Limits.file()
 	})
 	a.SealedNs = max(a.SealedNs, w.At)
 	file.Name = fileName(fileDay, a.SealedNs, file.First)
 	a.Sealed = file
-	if w.Has(feature.ArchiveGaps) {
-		w.link()
-	}
+	w.link()
 	return apply.Changed()
 }
 
 var archivedCommand = apply.Declare(apply.Command[Writer, *orrerypb.Archived]{
-	Since:     feature.Archive,
 	AdminOnly: true,
 	Apply:     Writer.archived,
 	NoAudit:   apply.Internal,
@@ -136,7 +127,7 @@ func (w Writer) archived(command *orrerypb.Archived) *orrerypb.Answer {
 	switch {
 	case a.GetSealed() == nil || a.Sealed.Name != command.Name || command.Url != a.Location.Url:
 		return apply.Unchanged()
-	case w.Has(feature.ArchiveID) && command.Location != nil && !proto.Equal(command.Location, a.Location):
+	case command.Location != nil && !proto.Equal(command.Location, a.Location):
 		return apply.Unchanged()
 	case command.Error != "":
 		a.Error = strings.ToValidUTF8(command.Error[:min(len(command.Error), MaxErrorBytes)], "")
@@ -147,7 +138,7 @@ func (w Writer) archived(command *orrerypb.Archived) *orrerypb.Answer {
 		w.dropUpTo(a.Sealed.Last)
 		a.Written = a.Sealed.Last
 		a.WrittenNs = w.At
-		if w.Has(feature.ArchiveGaps) && !w.Knob("archive-skips-link") {
+		if !w.Knob("archive-skips-link") {
 			a.LastFile = a.Sealed.Name
 		}
 		a.Sealed = nil
@@ -157,7 +148,6 @@ func (w Writer) archived(command *orrerypb.Archived) *orrerypb.Answer {
 }
 
 var copyHistoryCommand = apply.Declare(apply.Command[Writer, *orrerypb.CopyHistory]{
-	Since:     feature.Archive,
 	AdminOnly: true,
 	Apply:     Writer.copyHistory,
 	NoAudit:   apply.Internal,
@@ -195,11 +185,8 @@ func (w Writer) copyHistory(*orrerypb.CopyHistory) *orrerypb.Answer {
 		a.Copy.Next = keys[done]
 	case space == records.Closed:
 		a.Copy.Next = records.Audit.Prefix
-	case w.Has(feature.ArchiveGaps):
-		a.Copy = nil
 	default:
 		a.Copy = nil
-		w.noteCut()
 	}
 	return apply.Changed()
 }

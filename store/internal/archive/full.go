@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gap"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -37,11 +36,7 @@ var Table = &kv.Table{Space: records.Archive.Prefix, Read: func(key, value strin
 // makeRoom turns rows into gaps until the outbox is within its limit, or none can give way.
 func (o Outbox) makeRoom() {
 	for moved := true; moved && o.Meta.Archive.Bytes > o.Limits.OutboxBytes(); {
-		if o.Has(feature.ArchiveGaps) {
-			moved = o.moveNextToGap()
-		} else {
-			moved = o.moveOldestToGap()
-		}
+		moved = o.moveNextToGap()
 	}
 }
 
@@ -92,49 +87,6 @@ func (o Outbox) moveNextToGap() bool {
 		return true
 	}
 	row.Body = &orrerypb.ArchiveRow_Gap{Gap: g}
-	o.put(row)
-	return true
-}
-
-// moveOldestToGap drops the oldest row that is neither sealed nor a gap, and counts it in the gap of its day. It
-// reports whether there was such a row. It is the rule before [feature.ArchiveGaps].
-func (o Outbox) moveOldestToGap() bool {
-	a := o.Meta.Archive
-	var oldest string
-	var n uint64
-	from := records.Archive.Key(max(a.Gap, a.Sealed.GetLast()) + 1)
-	o.KV.Scan(records.Archive.Prefix, from, func(key, value string) bool {
-		oldest = value
-		n = records.LastNumber(key)
-		return false
-	})
-	if n == 0 {
-		return false
-	}
-	at := int64(peek.Number(oldest, rowAt))
-	row := records.Load[orrerypb.ArchiveRow](o.KV, records.Archive.Key(a.Gap))
-	if row != nil && a.Gap > a.Sealed.GetLast() && records.DayOf(row.AtNs) == records.DayOf(at) {
-		o.drop(n)
-	} else { // a new gap takes the place of the row
-		a.Gap = n
-		row = &orrerypb.ArchiveRow{
-			Number:  n,
-			AddedNs: int64(peek.Number(oldest, rowAdded)),
-			Body:    &orrerypb.ArchiveRow_Gap{Gap: &orrerypb.ArchiveGap{}},
-		}
-	}
-	a.Dropped = cmp.Or(a.Dropped, &orrerypb.ArchiveGap{})
-	a.DroppedNs = o.At
-	for _, g := range []*orrerypb.ArchiveGap{row.GetGap(), a.Dropped} {
-		g.FromNs = min(cmp.Or(g.FromNs, at), at)
-		g.ToNs = max(g.ToNs, at)
-		if peek.Bytes(oldest, rowAudit) != "" {
-			g.AuditEntries++
-		} else {
-			g.Executions++
-		}
-	}
-	row.AtNs = row.GetGap().FromNs
 	o.put(row)
 	return true
 }

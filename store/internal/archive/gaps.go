@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gap"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -127,7 +126,7 @@ func gapOf(cause gap.Cause, row *orrerypb.ArchiveRow) *orrerypb.ArchiveGap {
 func (o Outbox) Awaits(row uint64) (cause gap.Cause, awaits bool) {
 	a := o.Meta.Archive
 	switch {
-	case a == nil || !o.Has(feature.ArchiveGaps):
+	case a == nil:
 		return "", false
 	case a.Location == nil:
 		return gap.Off, a.OffNs != 0 && (row == 0 || row > a.Written)

@@ -15,7 +15,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/peek"
@@ -86,13 +85,13 @@ func (o Outbox) AddAudit(entry *orrerypb.AuditRecord) {
 	}
 	entry.ArchiveRow = o.add(&orrerypb.ArchiveRow{AtNs: entry.AtNs, Body: &orrerypb.ArchiveRow_Audit{Audit: entry}})
 	ownEntry := entry.Action == ActionSet || entry.Action == ActionFlush // they include it
-	if ownEntry || (o.Has(feature.Restores) && slices.Contains(o.Urgent, entry.Action)) {
+	if ownEntry || slices.Contains(o.Urgent, entry.Action) {
 		o.Meta.Archive.Flush = entry.ArchiveRow
 	}
-	if o.Has(feature.RestoredWork) && slices.Contains(o.Prompt, entry.Action) {
+	if slices.Contains(o.Prompt, entry.Action) {
 		o.Meta.Archive.Prompt = entry.ArchiveRow
 	}
-	if o.Has(feature.RestoredWork) && slices.Contains(o.Changes, entry.Action) {
+	if slices.Contains(o.Changes, entry.Action) {
 		o.Meta.Archive.ChangedNs = entry.AtNs
 	}
 }

@@ -6,7 +6,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -72,7 +71,7 @@ func (w Writer) Inherit(backup Kept, written uint64, lost *orrerypb.ArchiveGap) 
 	}
 	// The cluster may have got its archive after the backup, which only the written rows show.
 	hadArchive := theirs.Location != nil || theirs.Undecided || (theirs.LastUrl == "" && written > 0)
-	if a.Location == nil && w.Has(feature.ArchiveChoice) {
+	if a.Location == nil {
 		a.Undecided = hadArchive && !w.Meta.Restored.GetDrill()
 	}
 	turnOff(theirs)

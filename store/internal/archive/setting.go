@@ -7,7 +7,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gap"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -15,18 +14,10 @@ import (
 )
 
 var setCommand = apply.Declare(apply.Command[Writer, *orrerypb.SetArchive]{
-	Since: feature.Archive,
-	PassedOn: func(command *orrerypb.SetArchive) feature.Feature {
-		to := command.GetLocation()
-		if to.GetIdentity() != nil || to.GetAddressing() != "" || command.GetAdopt() || command.GetCompare() {
-			return feature.ArchiveID
-		}
-		return 0
-	},
 	AdminOnly: true,
 	Apply:     Writer.set,
 	Audit: func(w Writer, command *orrerypb.SetArchive, _ *orrerypb.Answer) *orrerypb.AuditRecord {
-		if (command.Adopt || command.Compare) && w.Has(feature.ArchiveID) {
+		if command.Adopt || command.Compare {
 			return nil
 		}
 		if command.Location == nil {
@@ -40,20 +31,17 @@ var setCommand = apply.Declare(apply.Command[Writer, *orrerypb.SetArchive]{
 func (w Writer) set(command *orrerypb.SetArchive) *orrerypb.Answer {
 	to := command.Location
 	switch {
-	case command.Compare && w.Has(feature.ArchiveID):
+	case command.Compare:
 		return w.compare(command)
-	case command.Adopt && w.Has(feature.ArchiveID):
+	case command.Adopt:
 		return w.adopt(command)
 	case to == nil:
 		return w.delete()
 	case to.Url == "":
 		return apply.Refuse(check.Invalid, "the archive has no url")
-	case w.Has(feature.ArchiveID):
-		return w.setByIdentity(command)
-	case proto.Equal(to, w.Meta.Archive.GetLocation()):
-		return apply.Unchanged()
+	default:
+		return w.setLocation(command)
 	}
-	return w.setByURL(to)
 }
 
 // adopt gives an identity to the location that is set, if that has none.
@@ -87,9 +75,9 @@ func isMove(a *orrerypb.ArchiveState, command *orrerypb.SetArchive) bool {
 	return to.Url != a.LastUrl || (a.Location != nil && to.Endpoint != a.Location.Endpoint)
 }
 
-// setByIdentity sets the archive. Within one history, the sealed file stays as it is: it may be among the objects that
+// setLocation sets the archive. Within one history, the sealed file stays as it is: it may be among the objects that
 // are copied to the new location.
-func (w Writer) setByIdentity(command *orrerypb.SetArchive) *orrerypb.Answer {
+func (w Writer) setLocation(command *orrerypb.SetArchive) *orrerypb.Answer {
 	a, to := cmp.Or(w.Meta.Archive, &orrerypb.ArchiveState{}), command.Location
 	moved := isMove(a, command)
 	if !moved && isSameAddress(to, a.Location) && (to.Identity == nil || proto.Equal(to, a.Location)) {
@@ -200,31 +188,6 @@ func (w Writer) beginHistory() []*orrerypb.ArchiveGap {
 	return w.Forgotten()
 }
 
-// setByURL sets the archive before [feature.ArchiveID].
-func (w Writer) setByURL(to *orrerypb.ArchiveLocation) *orrerypb.Answer {
-	a := cmp.Or(w.Meta.Archive, &orrerypb.ArchiveState{})
-	w.Meta.Archive = a
-	switch {
-	case a.Location == nil && to.Url == a.LastUrl: // it lacks the rows that were dropped when it was turned off
-		a.Copy = &orrerypb.HistoryCopy{DroppedAfter: a.Written, DroppedTo: a.LastRow}
-		a.Written = a.LastRow
-	case to.Url != a.LastUrl:
-		if a.Location == nil {
-			a.Written = a.LastRow
-		}
-		a.Copy = &orrerypb.HistoryCopy{}
-		a.Began = a.Written
-		a.Sealed = nil
-		a.Dropped = nil
-		a.WrittenNs = 0
-	}
-	a.Location = to
-	a.LastUrl = to.Url
-	a.Flush = a.LastRow
-	forgetFailures(a)
-	return apply.Changed()
-}
-
 func refuseWithoutArchive() *orrerypb.Answer {
 	return apply.Refuse(check.NotFound, "the cluster has no archive")
 }
@@ -233,7 +196,7 @@ func refuseWithoutArchive() *orrerypb.Answer {
 // gives up on one that the restore could not read.
 func (w Writer) delete() *orrerypb.Answer {
 	a := w.Meta.Archive
-	isUnread := w.Meta.Restored.GetUnread() != nil && w.Has(feature.ArchiveChoice)
+	isUnread := w.Meta.Restored.GetUnread() != nil
 	if isUnread {
 		w.Meta.Restored = proto.CloneOf(w.Meta.Restored) // answers to queries share the record
 		w.Meta.Restored.Unread = nil
@@ -249,10 +212,8 @@ func (w Writer) delete() *orrerypb.Answer {
 		return refuseWithoutArchive()
 	}
 	answer := &orrerypb.Answer{Changed: true, Rows: a.Rows}
-	if w.Has(feature.ArchiveGaps) {
-		a.OffNs = w.At
-		a.PendingGaps = w.gapsOfOutbox()
-	}
+	a.OffNs = w.At
+	a.PendingGaps = w.gapsOfOutbox()
 	w.dropUpTo(a.LastRow)
 	turnOff(a)
 	return answer

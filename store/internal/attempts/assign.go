@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -179,10 +178,8 @@ func markStarted(tx *txn.Tx, x *txn.Execution) {
 // recordAbsent records the members that match a job for all members, but were absent and got no slot. The execution can
 // succeed without them. A roll keeps a row for each absent member instead.
 func recordAbsent(tx *txn.Tx, x *txn.Execution, away []string) {
-	if tx.Has(feature.LeftOut) {
-		x.Absent = slices.Clone(away[:min(len(away), MaxAbsent)])
-		x.AbsentCount = uint32(len(away))
-	}
+	x.Absent = slices.Clone(away[:min(len(away), MaxAbsent)])
+	x.AbsentCount = uint32(len(away))
 }
 
 // recordLacking records on which members a run for all members still has to be done: those that were away at its start,
@@ -190,7 +187,7 @@ func recordAbsent(tx *txn.Tx, x *txn.Execution, away []string) {
 // does not count them, as for a member that joins late.
 func recordLacking(tx *txn.Tx, x *txn.Execution, places []*orrerypb.Place) {
 	x.Lacking = nil
-	if len(places[0].Away) == 0 || !tx.Has(feature.LackingMembers) || !takesLateMembers(tx, &x.Def.Job) {
+	if len(places[0].Away) == 0 || !takesLateMembers(&x.Def.Job) {
 		return
 	}
 	for i, member := range places[0].Away {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
@@ -26,9 +25,7 @@ func BackOff(tx *txn.Tx, x *txn.Execution, i int) {
 	// A resumed attempt was declared lost earlier. The back-off that began with that loss continues.
 	if !last.Resumed {
 		slot.BackoffForNs = BackoffFor(x.Def, x.Id, i, slot.N)
-		if tx.Has(feature.RetryAfter) {
-			slot.BackoffForNs = max(slot.BackoffForNs, min(last.GetResult().GetRetryAfterNs(), LongestAsked(x.Def)))
-		}
+		slot.BackoffForNs = max(slot.BackoffForNs, min(last.GetResult().GetRetryAfterNs(), LongestAsked(x.Def)))
 		slot.BackoffSetNs = tx.At
 		slot.BackoffTerm = tx.State.Term
 	}

@@ -4,14 +4,12 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
-	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
@@ -34,7 +32,7 @@ func startFanOut(tx *txn.Tx, x *txn.Execution, places []*orrerypb.Place) {
 	for i, place := range places {
 		members[i] = place.Member
 	}
-	createWaitingSlots(tx, x, members, pick.If(tx.Has(feature.ItemRows), places[0].Away, nil))
+	createWaitingSlots(tx, x, members, places[0].Away)
 	if x.Progress.Items {
 		beginAttempt(tx, x, firstSlotFor(tx, x, places[0].Member), places[0])
 	} else {
@@ -194,8 +192,7 @@ func SlotsHeld(x *orrerypb.ExecutionRecord) bool {
 // For example, a pause of ten minutes postpones the deadline by ten minutes.
 func syncDeadlineWithHold(tx *txn.Tx, x *txn.Execution) {
 	p, held := x.Progress, SlotsHeld(x.ExecutionRecord)
-	if held == (p.HeldSinceNs != 0) || x.Def.Job.Deadline == 0 ||
-		!tx.Has(feature.Rechecks) || tx.Knob("deadline-in-pause") {
+	if held == (p.HeldSinceNs != 0) || x.Def.Job.Deadline == 0 || tx.Knob("deadline-in-pause") {
 		return
 	}
 	e := &orrerypb.Event{Kind: event.SlotsHeld}

@@ -4,10 +4,8 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/job"
-	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -27,7 +25,7 @@ import (
 // run's first slot, in which the leader lists these members. The result names the members that are away and got no late
 // slot.
 func addLateSlots(tx *txn.Tx, x *txn.Execution, first *orrerypb.Place) (absent []string) {
-	if len(first.Expected) == 0 || !tx.Has(feature.LateSlots) || !takesLateMembers(tx, &x.Def.Job) {
+	if len(first.Expected) == 0 || !takesLateMembers(&x.Def.Job) {
 		return first.Away
 	}
 	for _, member := range first.Away {
@@ -47,9 +45,7 @@ func addLateSlots(tx *txn.Tx, x *txn.Execution, first *orrerypb.Place) (absent [
 // a job that uses ORRERY_INDEX or ORRERY_TOTAL, because the run has already divided its work among the members that
 // were present. It is also ruled out for an ephemeral job, which is removed when a run succeeds: dropping late slots to
 // let the next execution start could close the run as a success, and so remove the job at that moment.
-func takesLateMembers(tx *txn.Tx, j *job.Job) bool {
-	return !j.Ephemeral && j.Placement(tx.State.Config()).Needs&placement.IndexVariables == 0
-}
+func takesLateMembers(j *job.Job) bool { return !j.Ephemeral && !job.NamesIndex(j) }
 
 // moveLateSlotForward swaps the late slot i, which is about to start, with the first late slot that waits, so that the
 // waiting slots stay at the end. It returns the new index of the slot that was at i.

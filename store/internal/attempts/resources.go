@@ -2,7 +2,6 @@ package attempts
 
 import (
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/index"
@@ -39,7 +38,7 @@ func ResourceInUse(t *kv.Tx, meta *orrerypb.StateMeta, name string) int64 {
 // start at once does not need this.
 func keepResourcesForRoll(tx *txn.Tx, x *txn.Execution) {
 	p := x.Progress
-	if p == nil || p.Items || p.Slots <= p.Parallel || !tx.Has(feature.Rechecks) || tx.Knob("roll-frees-lock") {
+	if p == nil || p.Items || p.Slots <= p.Parallel || tx.Knob("roll-frees-lock") {
 		return
 	}
 	for name := range x.Def.Job.Uses {

@@ -2,7 +2,6 @@ package attempts
 
 import (
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -25,10 +24,10 @@ const (
 // start after the deadline. So TooLate checks such a fan-out too, when it is assigned.
 func TooLate(tx *txn.Tx, x *txn.Execution, step StartStep) bool {
 	limit := int64(x.Def.Job.StartDeadline)
-	if limit <= 0 || !tx.Has(feature.StartDeadline) {
+	if limit <= 0 {
 		return false
 	}
-	checksFanOut := step == WhenAssigned && tx.Has(feature.Rechecks)
+	checksFanOut := step == WhenAssigned
 	if step == WhenAssigned && facts.HasSlots(x.ExecutionRecord) {
 		// Only a fan-out can have slots but no attempt: the repair of a roll, or one whose attempts were withdrawn.
 		if !checksFanOut || x.Progress == nil || work.HasStarted(x.ExecutionRecord) {
@@ -44,6 +43,5 @@ func TooLate(tx *txn.Tx, x *txn.Execution, step StartStep) bool {
 // MissedStart reports whether a result says that the member refused to start the attempt, because the job's
 // start_deadline had passed. result may be nil.
 func MissedStart(tx *txn.Tx, result *orrerypb.Result) bool {
-	return tx.Has(feature.StartDeadline) &&
-		result.GetReason() == string(execution.ReasonStartDeadline) && result.GetStartedNs() == 0
+	return result.GetReason() == string(execution.ReasonStartDeadline) && result.GetStartedNs() == 0
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -16,7 +15,7 @@ import (
 //
 // PassTurns reports whether a turn has passed, and in that case saves the execution.
 func PassTurns(tx *txn.Tx, x *txn.Execution, slots []*orrerypb.SlotAssignment) (changed bool) {
-	if !x.Progress.GetItems() || x.Progress.Held != "" || !tx.Has(feature.PassedTurns) {
+	if !x.Progress.GetItems() || x.Progress.Held != "" {
 		return false
 	}
 	for _, s := range slots {

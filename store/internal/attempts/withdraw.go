@@ -2,7 +2,6 @@ package attempts
 
 import (
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -37,13 +36,13 @@ func Withdraw(tx *txn.Tx, x *txn.Execution, i int, reason string) (since int64) 
 	slot.BackoffTerm = tx.State.Term
 	tx.SaveSlot(x, i)
 	since = lacksMemberSince(tx, x) // reads StartedNs, which may be cleared next
-	if tx.Has(feature.Refusals) && reason == string(execution.ReasonRefused) && x.Def != nil &&
+	if reason == string(execution.ReasonRefused) && x.Def != nil &&
 		job.RunsPods(&x.Def.Job) {
 		since = tx.At // it had a member all along, while its pod waited for Kubernetes
 	}
 	if !work.HasStarted(x.ExecutionRecord) {
 		x.StartedNs = 0
-		x.StartNotified = tx.Has(feature.OneStart)
+		x.StartNotified = true
 		if !x.Watch.GetSlow() { // a slow alert stays until the execution ends
 			x.Watch = nil
 		}
@@ -78,12 +77,7 @@ func reviewWithdrawnSlot(tx *txn.Tx, x *txn.Execution, i int) {
 // for the overlap policy, other jobs, a resource or the end of a pause do not count. So the result is the time of the
 // withdrawn assignment, or the due time if the execution was assigned as soon as it was created.
 func lacksMemberSince(tx *txn.Tx, x *txn.Execution) int64 {
-	switch {
-	case !tx.Has(feature.Holds) && x.UsesResources():
-		return tx.At
-	case !tx.Has(feature.Holds):
-		return max(x.DueNs, x.ReleasedNs)
-	case execution.CauseKind(x.Cause) == execution.CauseScheduled && x.StartedNs == x.CreatedNs:
+	if execution.CauseKind(x.Cause) == execution.CauseScheduled && x.StartedNs == x.CreatedNs {
 		return x.DueNs
 	}
 	return x.StartedNs

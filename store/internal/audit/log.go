@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/access"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/archive"
@@ -96,15 +95,11 @@ func Merge(t *kv.Tx, meta *orrerypb.StateMeta, rows []*orrerypb.AuditRecord, ofO
 
 // Commands has the note, which changes nothing except the log.
 var Commands = []apply.Row[Log]{apply.Declare(apply.Command[Log, *orrerypb.Note]{
-	Since: feature.Audit,
 	Permit: func(l Log, note *orrerypb.Note) error {
 		if note.Action == ActionTestJob {
 			return l.CheckRole(access.RoleWrite, note.Scope, nil)
 		}
-		if l.Has(feature.ScopeNotes) {
-			return l.CheckRole(access.RoleAdmin, note.Scope, nil)
-		}
-		return l.CheckAdmin()
+		return l.CheckRole(access.RoleAdmin, note.Scope, nil)
 	},
 	Apply: func(Log, *orrerypb.Note) *orrerypb.Answer { return apply.Changed() },
 	Audit: func(_ Log, note *orrerypb.Note, _ *orrerypb.Answer) *orrerypb.AuditRecord {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -41,20 +40,9 @@ func (d Directory) grantsOfPerson(name string, groups []string) (all []*orrerypb
 			best[grant.Scope] = grant
 		}
 	}
-	if feature.Has(d.Version, feature.People) {
-		for _, entry := range personOf(name, groups).Entries() {
-			for _, grant := range d.Scopes.grants[entry] {
-				add(grant)
-			}
-		}
-	} else {
-		for _, group := range append(slices.Clone(groups), access.Everyone) {
-			entry := access.FoldGroup(group)
-			for _, grant := range d.Scopes.grants[entry] {
-				if grant.Group == entry {
-					add(grant)
-				}
-			}
+	for _, entry := range personOf(name, groups).Entries() {
+		for _, grant := range d.Scopes.grants[entry] {
+			add(grant)
 		}
 	}
 	for _, scope := range slices.Sorted(maps.Keys(best)) {
@@ -72,9 +60,6 @@ func AmbiguousEntries(scope *orrerypb.NamedRecord) []string {
 
 // Addresses returns NamedRecord.addresses for a definition that replaces another, which may be nil.
 func Addresses(c *apply.Context, named *orrerypb.Named, former *orrerypb.NamedRecord) []string {
-	if !c.Has(feature.People) {
-		return nil
-	}
 	ambiguous := AmbiguousEntries(former)
 	return slices.DeleteFunc(bareAddresses(named), func(entry string) bool { return slices.Contains(ambiguous, entry) })
 }
@@ -94,7 +79,7 @@ func (w Writer) isOwnLogin(record, name string) bool {
 	if !isLogin(record) {
 		return false
 	}
-	if person := creatorOf(record); person != "" && w.Has(feature.People) {
+	if person := creatorOf(record); person != "" {
 		return person == w.Author.GetPerson()
 	}
 	return peek.Bytes(record, tokenName) == name
@@ -104,7 +89,7 @@ func (w Writer) isOwnLogin(record, name string) bool {
 // loses groups.
 func (w Writer) followLogin(login *orrerypb.TokenRecord) {
 	person := w.Author.GetPerson()
-	if login.Scope != "" || person == "" || !w.Has(feature.People) {
+	if login.Scope != "" || person == "" {
 		return
 	}
 	isOwn := func(record string) bool { return creatorOf(record) == person || w.isOwnLogin(record, login.Name) }
@@ -206,18 +191,4 @@ func (w Writer) readsAuthorsScope(login *orrerypb.TokenRecord) bool {
 	theirs := wire.ToRights(Directory{w.KV, w.Meta.Version, w.Scopes}.grantsOfPerson(login.Name, login.Groups))
 	reads := func(scope string) bool { return theirs.May(access.RoleRead, scope) }
 	return slices.ContainsFunc(w.Rights.Where(access.RoleAdmin), reads)
-}
-
-// revokeByName is revokePerson for a state before version 7, which knows people only by their names.
-func (w Writer) revokeByName(who string) *orrerypb.Answer {
-	name := access.FoldGroup(who)
-	tokens := findTokens(w.KV, func(record string) bool {
-		created := access.FoldGroup(peek.Bytes(peek.Bytes(record, tokenAuthor), authorWho)) == name
-		return created || (isLogin(record) && access.FoldGroup(peek.Bytes(record, tokenName)) == name)
-	})
-	tokens = slices.DeleteFunc(tokens, func(t *orrerypb.TokenRecord) bool { return !w.administers(t) })
-	if len(tokens) == 0 {
-		return apply.Refuse(check.NotFound, "no token or login of %q", who)
-	}
-	return w.revoke(tokens...)
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
@@ -57,7 +56,7 @@ func asGrants(rights access.Rights) (all []*orrerypb.Grant) {
 // checkIssuers lets only the cluster's admins add an issuer to a scope, since members connect to it.
 func checkIssuers(c *apply.Context, next, former *orrerypb.Scope) error {
 	err := c.Rights.Check(access.RoleAdmin, access.AllScopes)
-	if err == nil || !c.Has(feature.Pipelines) {
+	if err == nil {
 		return nil
 	}
 	for _, p := range next.GetPipelines() {
@@ -70,7 +69,7 @@ func checkIssuers(c *apply.Context, next, former *orrerypb.Scope) error {
 	return nil
 }
 
-// AdmitsPrograms reports whether a scope has keys that need [feature.Pipelines].
+// AdmitsPrograms reports whether a scope admits pipelines or workers.
 func AdmitsPrograms(scope *orrerypb.Scope) bool {
 	return len(scope.GetPipelines())+len(scope.GetReadTokens()) > 0
 }

@@ -1,8 +1,6 @@
 package auth
 
 import (
-	"slices"
-
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -24,14 +22,6 @@ func Keep(t *kv.Tx, meta *orrerypb.StateMeta) Kept {
 
 // IsEmpty reports whether the state never had any of them.
 func (k Kept) IsEmpty() bool { return k.lastToken == 0 }
-
-// HasTokens reports whether it has a token or login.
-func (k Kept) HasTokens() bool { return len(k.tokens) > 0 }
-
-// HasWorkers reports whether it has a remote worker, or a token that admits them.
-func (k Kept) HasWorkers() bool {
-	return len(k.workers) > 0 || slices.ContainsFunc(k.tokens, (*orrerypb.TokenRecord).GetWorker)
-}
 
 // Replace writes them over those of a backup.
 func (k Kept) Replace(t *kv.Tx, meta *orrerypb.StateMeta) {

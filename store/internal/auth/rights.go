@@ -11,7 +11,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -64,7 +63,7 @@ func (d Directory) grants(author *orrerypb.Author, at int64) ([]*orrerypb.Grant,
 			return nil, check.Errorf(check.Forbidden, "the cluster has scopes, so every request needs a token")
 		}
 	case WayProxy:
-		checksProxy := author.Proxy != 0 && feature.Has(d.Version, feature.People)
+		checksProxy := author.Proxy != 0
 		if checksProxy && loadToken(d.KV, author.Proxy).GetExpiresNs() <= at {
 			return nil, check.Errorf(check.Forbidden, "the token of the proxy has expired or was revoked")
 		}
@@ -117,10 +116,10 @@ func Authenticate(c *apply.Context, scopes *Scopes) (err error) {
 		return err
 	}
 	author := proto.CloneOf(c.Author)
-	if author.Way == WayLogin && c.Has(feature.People) { // the person of a login is in the state
+	if author.Way == WayLogin { // the person of a login is in the state
 		author.Person = loadToken(c.KV, author.Token).GetAuthor().GetPerson()
 	}
-	if author.Way == WayToken && c.Has(feature.Approvals) {
+	if author.Way == WayToken {
 		author.Maker = makerOf(loadToken(c.KV, author.Token))
 	}
 	author.Admin = c.Rights.May(access.RoleAdmin, access.AllScopes)

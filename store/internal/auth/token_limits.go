@@ -5,7 +5,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -37,11 +36,6 @@ func CountValid(t *kv.Tx, scope string, at int64) int64 {
 // have a limit of their own.
 func (w Writer) makeRoom(scope string, replaced []*orrerypb.TokenRecord) *orrerypb.Answer {
 	switch {
-	case !w.Has(feature.Shares):
-		if w.KV.Count(records.Tokens.Prefix)-len(replaced) >= access.MaxTokens {
-			return apply.Refuse(check.Conflict,
-				"the cluster has %d tokens and logins, which is the most it keeps; revoke one first", access.MaxTokens)
-		}
 	case scope == "":
 		if CountLogins(w.KV)-int64(len(replaced)) >= access.MaxLogins {
 			w.endSpareLogin()

@@ -10,7 +10,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -43,7 +42,6 @@ var (
 	tokenScope   = peek.FieldOf((*orrerypb.TokenRecord)(nil), "scope")
 	tokenExpires = peek.FieldOf((*orrerypb.TokenRecord)(nil), "expires_ns")
 	tokenAuthor  = peek.FieldOf((*orrerypb.TokenRecord)(nil), "author")
-	authorWho    = peek.FieldOf((*orrerypb.Author)(nil), "who")
 	authorPerson = peek.FieldOf((*orrerypb.Author)(nil), "person")
 )
 
@@ -89,22 +87,6 @@ func dropTokens(t *kv.Tx, tokens ...*orrerypb.TokenRecord) {
 }
 
 var writeTokenCommand = apply.Declare(apply.Command[Writer, *orrerypb.WriteToken]{
-	Since: feature.Scopes,
-	Fields: func(command *orrerypb.WriteToken) feature.Feature {
-		if command.GetEndLogins() {
-			return feature.People
-		}
-		return 0
-	},
-	PassedOn: func(command *orrerypb.WriteToken) feature.Feature {
-		if command.GetCreate().GetForgetAfterNs() != 0 {
-			return feature.WorkerLives
-		}
-		if command.GetCreate().GetWorker() { // an earlier state refuses such a token for its lack of a role
-			return feature.Workers
-		}
-		return 0
-	},
 	Permit:  Writer.permitToken,
 	Apply:   Writer.writeToken,
 	NoAudit: apply.WritesOwnRows,
@@ -125,7 +107,7 @@ func (w Writer) permitToken(command *orrerypb.WriteToken) error {
 	case way == WayToken, way == WayPipeline:
 		return check.Errorf(check.Forbidden,
 			"a token of the cluster cannot create others: log in, or use a token of the configuration")
-	case token.Worker && w.Has(feature.Workers) && !w.Author.Admin:
+	case token.Worker && !w.Author.Admin:
 		return check.Errorf(check.Forbidden, "a token for workers decides where the jobs of a scope run, "+
 			"so it needs the role admin in the whole cluster (scope *)")
 	}
@@ -150,14 +132,11 @@ func (w Writer) writeToken(command *orrerypb.WriteToken) *orrerypb.Answer {
 		}
 		return w.revoke(token)
 	case *orrerypb.WriteToken_EndLogins:
-		if change.EndLogins && w.Has(feature.People) {
+		if change.EndLogins {
 			return w.endLogins()
 		}
 	case *orrerypb.WriteToken_RevokeBy:
-		if w.Has(feature.People) {
-			return w.revokePerson(change.RevokeBy)
-		}
-		return w.revokeByName(change.RevokeBy)
+		return w.revokePerson(change.RevokeBy)
 	}
 	return apply.Refuse(check.Invalid, "token: expected one to create or to revoke")
 }
@@ -217,7 +196,7 @@ func (w Writer) replacedBy(request *orrerypb.TokenRecord) (replaced []*orrerypb.
 
 func (w Writer) checkToken(t *orrerypb.TokenRecord) error {
 	_, taken := w.KV.Get(HashKey(t.GetHash()))
-	forWorkers := t.GetWorker() && w.Has(feature.Workers)
+	forWorkers := t.GetWorker()
 	switch role := access.Role(t.GetRole()); {
 	case len(t.GetHash()) != sha256.Size || taken:
 		return check.Invalidf("token: expected the SHA-256 of a new token")

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -60,7 +59,7 @@ func (w Writer) resignWorker(ref *orrerypb.WorkerRef) *orrerypb.Answer {
 	if worker == nil {
 		return apply.Unchanged()
 	}
-	if w.Has(feature.UnsentOutput) && ref.Unsent > 0 && w.Meta.Archive.GetLocation() != nil {
+	if ref.Unsent > 0 && w.Meta.Archive.GetLocation() != nil {
 		w.noteUnsent(worker, ref.Unsent)
 	}
 	return w.release(worker, placement.ActionResignWorker)

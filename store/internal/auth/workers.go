@@ -9,7 +9,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -59,14 +58,6 @@ func PutWorker(t *kv.Tx, w *orrerypb.WorkerRecord) {
 func IsMember(w *orrerypb.WorkerRecord) bool { return w != nil && w.RemovedNs == 0 }
 
 var writeWorkerCommand = apply.Declare(apply.Command[Writer, *orrerypb.WriteWorker]{
-	Since: feature.Workers,
-	Fields: func(command *orrerypb.WriteWorker) feature.Feature {
-		switch command.GetChange().(type) {
-		case nil, *orrerypb.WriteWorker_Admit, *orrerypb.WriteWorker_Remove:
-			return 0
-		}
-		return feature.WorkerLives
-	},
 	Permit: func(w Writer, command *orrerypb.WriteWorker) error {
 		if command.GetAdmit() != nil {
 			return nil // it needs a token without a role, and checks that itself
@@ -135,9 +126,7 @@ func (w Writer) admitWorker(request *orrerypb.AdmitWorker) *orrerypb.Answer {
 		Token:      token.Id,
 		TokenName:  token.Name,
 	}
-	if w.Has(feature.WorkerLives) {
-		worker.ForgetAfterNs = token.ForgetAfterNs
-	}
+	worker.ForgetAfterNs = token.ForgetAfterNs
 	return w.saveWorker(worker, EventWorkerAdmitted, ActionAdmitWorker)
 }
 
@@ -146,8 +135,6 @@ func (w Writer) admitWorker(request *orrerypb.AdmitWorker) *orrerypb.Answer {
 func (w Writer) refuseName(name string, owner *orrerypb.WorkerRecord, token *orrerypb.TokenRecord) *orrerypb.Answer {
 	const cure = "choose another node-name, or free it with orrery member delete"
 	switch {
-	case !w.Has(feature.WorkerLives):
-		return apply.Refuse(check.Conflict, "the name %s is taken: %s %[1]s", name, cure)
 	case owner.GetScope() != token.Scope:
 		return apply.Refuse(check.Conflict,
 			"the name %s is taken: choose another node-name; orrery member list shows who has it", name)

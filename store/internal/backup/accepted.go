@@ -4,7 +4,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
@@ -20,7 +19,7 @@ import (
 // learnFromAccepted stores the bookings as they were last accepted. It returns those that wait, which the caller must
 // settle.
 func (r *restorer) learnFromAccepted(tx *txn.Tx) (waiting []bookingID) {
-	if r.witnesses.sawAll || !tx.Has(feature.RestoredWork) || tx.Knob("restore-forgets-accepted") {
+	if r.witnesses.sawAll || tx.Knob("restore-forgets-accepted") {
 		return nil
 	}
 	for _, work := range restore.BookingsIn(r.witnesses.evidence) {
@@ -85,7 +84,7 @@ func bookAgain(tx *txn.Tx, j *txn.Job, work *orrerypb.Accepted, former *orrerypb
 
 // repeatDismissals dismisses the undone work that a person has let go since the backup.
 func repeatDismissals(tx *txn.Tx, w *witnesses) {
-	if w.ownBackup || !tx.Has(feature.RestoredWork) {
+	if w.ownBackup {
 		return
 	}
 	for _, work := range restore.DismissalsIn(w.evidence) {

@@ -4,7 +4,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/internal/access"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -14,7 +13,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
-	"github.com/orrery-scheduler/orrery/store/internal/upgrade"
 )
 
 // Access means roles, tokens, remote workers and secrets. By default, a restore brings back no access that is known to
@@ -27,10 +25,6 @@ import (
 func chooseAccess(s *txn.State, as Raised, ownBackup bool) restore.Access {
 	hasAccess := !as.Work.access.IsEmpty() || as.Work.catalog.Scoped()
 	switch {
-	case as.With.Access == restore.AccessByUse:
-		if hasAccess || as.Above.UID != 0 {
-			return restore.AccessOfCluster
-		}
 	case as.With.Access != restore.AccessByID:
 		return as.With.Access
 	case ownBackup, hasAccess && !knowsClusterIDs(s, as):
@@ -73,7 +67,6 @@ func isCallerAdmin(tx *txn.Tx, w *witnesses, caller *orrerypb.Author) bool {
 func keepCallerAccess(tx *txn.Tx, w *witnesses, rep *report, caller *orrerypb.Author) {
 	replaced := w.replaced
 	if credential := replaced.access.Credential(caller); credential != nil {
-		raiseVersionFor(tx, w, feature.Scopes)
 		name := auth.AddCredential(tx.KV, tx.Meta, credential)
 		kept := subject{restore.KindLogin, name}
 		if credential.Scope != "" {
@@ -94,7 +87,6 @@ func keepAdminEntry(tx *txn.Tx, w *witnesses, rep *report, caller *orrerypb.Auth
 	inBackup, inCluster := defs.Current(tx.State.Catalog, ref), defs.Current(replaced.catalog, ref)
 	scope := replaced.access.WithAdminEntry(inBackup, inCluster, caller)
 	if scope != nil {
-		raiseVersionFor(tx, w, feature.Scopes)
 		copyNamed(tx, scope)
 		rep.addSubject(restore.Keep, subject{restore.KindRoles, access.AllScopes}, restore.OfCaller)
 	}
@@ -104,12 +96,6 @@ func keepAdminEntry(tx *txn.Tx, w *witnesses, rep *report, caller *orrerypb.Auth
 // scope that only the backup has still confines its jobs, but no longer grants any roles.
 func keepClusterAccess(tx *txn.Tx, w *witnesses, rep *report) {
 	replaced := w.replaced
-	if replaced.catalog.Scoped() || replaced.access.HasTokens() {
-		upgrade.RaiseVersion(tx, &orrerypb.RaiseVersion{Version: feature.Scopes.Version()})
-	}
-	if replaced.access.HasWorkers() {
-		raiseVersionFor(tx, w, feature.Workers)
-	}
 	replaced.access.Replace(tx.KV, tx.Meta)
 	for _, ref := range defs.Refs(tx.State.Catalog, wire.KindScope) {
 		if defs.Current(replaced.catalog, ref) == nil {
@@ -118,14 +104,7 @@ func keepClusterAccess(tx *txn.Tx, w *witnesses, rep *report) {
 		}
 	}
 	for _, ref := range defs.Refs(replaced.catalog, wire.KindScope) {
-		scope := defs.Current(replaced.catalog, ref)
-		if auth.AdmitsPrograms(scope.Named.Team) {
-			raiseVersionFor(tx, w, feature.Pipelines)
-		}
-		if len(scope.Named.Team.GetQuotas()) > 0 {
-			raiseVersionFor(tx, w, feature.Quotas)
-		}
-		copyNamed(tx, scope)
+		copyNamed(tx, defs.Current(replaced.catalog, ref))
 	}
 }
 
@@ -169,9 +148,6 @@ func repeatRevocations(tx *txn.Tx, w *witnesses, rep *report) {
 // instead. keepFormerScopes must run before the scopes of the replaced state are written, while the catalog is still
 // the backup's.
 func keepFormerScopes(tx *txn.Tx, w *witnesses) {
-	if !tx.Has(feature.FormerScopes) {
-		return
-	}
 	var deletions []*orrerypb.FormerScope
 	deleted, reused := map[string]bool{}, map[string]bool{}
 	for _, entry := range restore.AuditIn(w.evidence) {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gap"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -205,7 +204,6 @@ func (r *restorer) step(do func(tx *txn.Tx)) {
 func (r *restorer) settleWork() {
 	// A due time that a pause holds in the backup may have run since. Release such jobs, so that they count as overdue.
 	r.step(catalog.ReleasePausedJobs)
-	r.step(func(tx *txn.Tx) { keepMonthRules(tx, r.witnesses, r.as.Floor) })
 	overdue := overdueJobs(r.state, r.as.Floor)
 	lastNotification := r.state.Meta.LastNotification
 	r.step(func(tx *txn.Tx) {
@@ -223,7 +221,7 @@ func (r *restorer) settleWork() {
 		r.settleChainOutbox(tx, backupRows)
 		repeatDismissals(tx, r.witnesses)
 		r.settleTriggers(tx)
-		keepPauses(tx, r.witnesses, r.as.Floor)
+		keepPauses(tx, r.witnesses)
 		r.moveSkips(tx)
 		dues.InheritEarlyRuns(tx, r.witnesses.replaced.early)
 	})
@@ -261,14 +259,12 @@ func settleNotifications(tx *txn.Tx, w *witnesses, last uint64) {
 // keepTold replaces the backup's record of what receivers were told by that of the replaced state. The next status then
 // resolves or opens exactly the incidents that the restore has changed.
 func keepTold(tx *txn.Tx, w *witnesses) {
-	if tx.Has(feature.Incidents) {
-		replaceSpace(tx, records.Told.Space, w.replaced.told)
-	}
+	replaceSpace(tx, records.Told.Space, w.replaced.told)
 }
 
 // keepDeletedJobs keeps what the replaced state knows about the due times of deleted jobs, for the next restore.
 func keepDeletedJobs(tx *txn.Tx, w *witnesses) {
-	if w.ownBackup && tx.Has(feature.RestoredWork) {
+	if w.ownBackup {
 		newest := w.replaced.deleted[max(0, len(w.replaced.deleted)-txn.DeletedJobsKept):]
 		replaceSpace(tx, records.DeletedJobs.Space, newest)
 	}

@@ -3,7 +3,6 @@ package backup
 import (
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gap"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -23,9 +22,6 @@ import (
 // Until this step, the restore archives nothing. An execution that it cancels may really have succeeded after the
 // backup was taken, and a new row would replace the true outcome in the archive.
 func (r *restorer) settleArchive(tx *txn.Tx, backup backupArchive, lastID uint64) {
-	if !tx.Has(feature.ArchiveGaps) {
-		return
-	}
 	if tx.Meta.Archive == nil && r.as.With.Archived != nil { // the backup is older than the archive
 		tx.Meta.Archive = &orrerypb.ArchiveState{LastRow: facts.RestoreGap + restore.LastIDIn(r.witnesses.evidence)}
 	}

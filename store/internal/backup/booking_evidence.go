@@ -7,7 +7,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
@@ -136,7 +135,7 @@ func adoptBooking(tx *txn.Tx, notes *bookingNotes, j *txn.Job, key string, b *or
 		b.Reason = string(execution.ReasonRestored)
 	}
 	// A retry needs the booking's time and values. If the witness lacks them, take them from the backup.
-	if facts.IsFailure(b.Outcome) && b.DueNs == 0 && bookings.IsWaiting(former) && tx.Has(feature.BookingRetries) {
+	if facts.IsFailure(b.Outcome) && b.DueNs == 0 && bookings.IsWaiting(former) {
 		b.DueNs = former.AtNs
 		b.Values = former.Values
 		b.Scope = j.Scope
@@ -195,9 +194,6 @@ func (r *restorer) learnFromAudit(tx *txn.Tx) {
 // outcome. It records the retry as lost. If the execution was for a booking, it records the retry as cancelled instead,
 // and lets the booking wait again as being in doubt.
 func (r *restorer) learnFromRetries(tx *txn.Tx) {
-	if !tx.Has(feature.Restores) {
-		return
-	}
 	for _, row := range restore.RetriesIn(r.witnesses.evidence) {
 		x := tx.Execution(row.Execution)
 		if x == nil && row.About != "" { // the execution has left the history, but its booking may remain

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -72,9 +71,6 @@ func (notes *bookingNotes) addEnded(uid uint64, key string, reason restore.Reaso
 // settleBookings updates all bookings with what the witnesses know, and then settles each booking that still waits. The
 // executions must have been settled before.
 func (r *restorer) settleBookings(tx *txn.Tx) {
-	if !tx.Has(feature.Bookings) {
-		return
-	}
 	for _, uid := range slices.Sorted(maps.Keys(r.witnesses.replaced.jobs)) {
 		if replaced := r.witnesses.replaced.jobs[uid]; len(replaced.bookings) > 0 && !replaced.deleted {
 			r.learnFromJob(tx, replaced)
@@ -165,9 +161,6 @@ func (r *restorer) settleBooking(tx *txn.Tx, j *txn.Job, key string) {
 // execution and running the booking then do the work only once. The booking may have come from a witness, whose
 // execution the restored state lacks or has seen repaired.
 func linkToDoubt(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) {
-	if !tx.Has(feature.RestoredWork) {
-		return
-	}
 	if x := tx.Execution(owed.DoubtOfBooking(tx, j, key, b).GetExecution()); x != nil {
 		b.Continues = x.Id
 	} else if x := tx.Execution(b.Continues); x == nil || x.RepairedBy != 0 {
@@ -212,7 +205,7 @@ func canDecrypt(opts restore.Options, values *orrerypb.Values) bool {
 // holdsDoubtful reports whether bookings, files and messages that may have run are held for a person. The operator must
 // have asked for SkipMissed, and all servers must be recent enough to know held bookings.
 func (r *restorer) holdsDoubtful(tx *txn.Tx) bool {
-	return r.as.SkipMissed && tx.Has(feature.Restores) && !tx.Knob("restore-holds-nothing")
+	return r.as.SkipMissed && !tx.Knob("restore-holds-nothing")
 }
 
 // settleTriggers settles the files and messages that arrived before the restore. The store cannot list them, so each
@@ -265,7 +258,7 @@ func supersedeRun(tx *txn.Tx, x *txn.Execution, last uint64) {
 	}
 	b := load.Booking(tx.KV, x.Uid, key)
 	latest := cmp.Or(b.GetExecution(), b.GetContinues())
-	isGuess := x.Reason == string(execution.ReasonRestored) && tx.Has(feature.RestoredWork)
+	isGuess := x.Reason == string(execution.ReasonRestored)
 	if latest > max(x.Id, last) || (isGuess && latest != 0 && latest != x.Id) {
 		bookings.Supersede(tx, x, latest)
 		owed.RemoveUndoneOf(tx, tx.Job(x.Uid), x)

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -11,7 +10,7 @@ import (
 // keepBoots keeps the boots of machines that either state has handled, or their @reboot jobs would run again. The
 // machines of another cluster's backup may join this cluster under other names, so their boots are also kept by id.
 func keepBoots(tx *txn.Tx, w *witnesses) {
-	if tx.Has(feature.RestoredWork) && !w.sawAll {
+	if !w.sawAll {
 		replaceSpace(tx, records.InheritedBoots.Space, nil) // those members are still among the boots by name
 		for _, record := range load.Records(tx.KV, records.Boots.Prefix) {
 			boot := new(orrerypb.Boot)
@@ -19,9 +18,7 @@ func keepBoots(tx *txn.Tx, w *witnesses) {
 			tx.KV.Put(records.InheritedBoots.Key(boot.Boot), record.Value)
 		}
 	}
-	if tx.Has(feature.Boot) {
-		for _, boot := range w.replaced.boots {
-			tx.KV.Put(boot.Key, boot.Value)
-		}
+	for _, boot := range w.replaced.boots {
+		tx.KV.Put(boot.Key, boot.Value)
 	}
 }

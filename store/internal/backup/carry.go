@@ -3,7 +3,6 @@ package backup
 import (
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -38,8 +37,6 @@ func (r *restorer) carryRuns(tx *txn.Tx) (runs []carriedRun) {
 		case earlier != nil && r.witnesses.isAtSamePoint(tx, earlier): // the backup's record is still current
 		case !facts.HasSlots(run.ExecutionRecord):
 			runs = append(runs, carriedRun{run: run})
-		case !tx.Has(feature.Restores):
-			r.report.addExecution(restore.Stop, run.ExecutionRecord, restore.Since)
 		case earlier == nil && !isFreeID(tx, run.Id):
 			// The member will report under this id, which the backup uses for another record.
 			recordStopped(tx, r.report, run, j)

@@ -8,7 +8,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -66,7 +65,7 @@ func (r *restorer) matters(tx *txn.Tx, ends []*orrerypb.ExecutionRecord) bool {
 		return false
 	case first.Booking != "" && slices.ContainsFunc(ends, restore.LacksValues): // the booking keeps the backup's values
 		return false
-	case r.witnesses.ownBackup, !tx.Has(feature.RestoredWork):
+	case r.witnesses.ownBackup:
 		// The replaced state has the job's undone work, and says which chains that needs.
 		isWanted := first.Booking != "" || restore.IsFollowed(r.witnesses.evidence, first.Root)
 		return isWanted && first.Id == first.Root && r.witnesses.isUnfinished(tx, ends)
@@ -114,7 +113,7 @@ func (r *restorer) mayBeginChain(tx *txn.Tx, j *txn.Job, seen *orrerypb.Executio
 	switch {
 	case !isFreeID(tx, seen.Id), seen.SkippedToNs != 0, r.guessFor(tx, seen) != nil:
 		return false
-	case r.witnesses.ownBackup, !tx.Has(feature.RestoredWork):
+	case r.witnesses.ownBackup:
 		return seen.Id == seen.Root && seen.Outcome != 0
 	case seen.Booking != "": // the key may have run again, or have been discarded, since the restore
 		b := load.Booking(tx.KV, j.Uid, seen.Booking)

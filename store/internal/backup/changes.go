@@ -8,7 +8,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
@@ -21,7 +20,7 @@ import (
 
 // reviewChanges adds the jobs and pauses that the lost cluster has changed to the plan, and to those that the state names.
 func (r *restorer) reviewChanges(tx *txn.Tx) {
-	if r.witnesses.ownBackup || !tx.Has(feature.RestoredWork) {
+	if r.witnesses.ownBackup {
 		return
 	}
 	changed := map[string]bool{}

@@ -5,7 +5,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -81,16 +80,11 @@ const (
 )
 
 // recordRestore stores in the state's metadata when the restore happened, above which number new versions of
-// definitions begin, and which other clusters the state descends from. It does nothing if neither state has
-// [feature.Restores], since some servers may then not understand the record.
+// definitions begin, and which other clusters the state descends from. It also raises the backup to the
+// replaced state's version, whose records it is about to receive.
 func recordRestore(tx *txn.Tx, w *witnesses, opts restore.Options) {
 	replaced := w.replaced.meta
-	if feature.Has(replaced.GetVersion(), feature.Restores) {
-		raiseVersionFor(tx, w, feature.Restores)
-	}
-	if !tx.Has(feature.Restores) {
-		return
-	}
+	upgrade.RaiseVersion(tx, &orrerypb.RaiseVersion{Version: replaced.GetVersion()})
 	used := max(
 		lastVersion(tx.KV), tx.Meta.Restored.GetVersionFloor(),
 		w.replaced.lastVersion, replaced.GetRestored().GetVersionFloor(),
@@ -130,11 +124,4 @@ func lastVersion(t *kv.Tx) (last uint64) {
 		})
 	}
 	return last
-}
-
-// raiseVersionFor raises the backup's version of Apply, so that it can hold data of the replaced state that needs the
-// feature f. It goes straight to the replaced state's version, which all servers support. Raising in stages could stop
-// at version 7, and older definitions would then be given the rules of that version.
-func raiseVersionFor(tx *txn.Tx, w *witnesses, f feature.Feature) {
-	upgrade.RaiseVersion(tx, &orrerypb.RaiseVersion{Version: max(f.Version(), w.replaced.meta.GetVersion())})
 }

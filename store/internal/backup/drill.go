@@ -2,7 +2,6 @@ package backup
 
 import (
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -21,9 +20,6 @@ func checkDrill(w *witnesses, as Raised) error {
 	case replaced.GetArchive().GetLocation() != nil:
 		return check.Errorf(check.Conflict,
 			"this cluster writes to an archive, which a drill must not: use a new cluster, or run orrery archive delete")
-	case !feature.Has(replaced.GetVersion(), feature.Drills):
-		return check.Errorf(check.Conflict,
-			"a drill needs this release on all servers: upgrade them, or wait a moment if the cluster is new")
 	}
 	return nil
 }

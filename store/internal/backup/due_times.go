@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/pause"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
@@ -75,7 +74,7 @@ func (r *restorer) settleDueTimes(tx *txn.Tx, uid uint64) {
 		r.skipDueTimes(tx, j, times, all.Skipped)
 	case !ran.Due.IsZero():
 		r.skipDueTimes(tx, j, times, ran.Skipped)
-	case isSpent && tx.Has(feature.RestoredWork):
+	case isSpent:
 		r.skipDueTimes(tx, j, times, all.Skipped)
 	case isSpent:
 		starts.Settle(tx, j, wire.FromDecision(schedule.Settle(times, head, now, execution.ReasonMisfire)))
@@ -106,7 +105,7 @@ func minTime(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}
 func (r *restorer) dueTimesInDoubt(
 	tx *txn.Tx, j *txn.Job, times *schedule.Schedule, span schedule.Span,
 ) []*orrerypb.FireTime {
-	if !tx.Has(feature.RestoredWork) || j.Def.Job.Elsewhere() || tx.Knob("restore-forgets-due-times") {
+	if j.Def.Job.Elsewhere() || tx.Knob("restore-forgets-due-times") {
 		return nil
 	}
 	seen, decided := restore.JobsIn(r.witnesses.evidence)[j.Uid], r.witnesses.lastDecided(tx, j)

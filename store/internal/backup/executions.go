@@ -6,7 +6,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
@@ -69,7 +68,7 @@ func (r *restorer) settleOpenInBackup(tx *txn.Tx, runs []carriedRun) {
 // mattersUnowed reports whether the work of an interrupted execution is listed as undone even if it is not owed.
 func mattersUnowed(tx *txn.Tx, x *txn.Execution) bool {
 	j := tx.Job(x.Uid)
-	if x.Owed || x.Elsewhere || j.Deleted || !tx.Has(feature.RestoredWork) {
+	if x.Owed || x.Elsewhere || j.Deleted {
 		return false
 	}
 	return !polls(tx.State.WithSchedule(tx.KV, j.Uid, j.Version).Schedule, wire.Time(cmp.Or(x.DueNs, x.CreatedNs)))
@@ -91,7 +90,7 @@ func (r *restorer) interrupt(tx *txn.Tx, x *txn.Execution) {
 			life.AfterAttempt(tx, x, i, execution.OutcomeLost)
 		}
 	}
-	if j := tx.Job(x.Uid); b != nil && j != nil && tx.Has(feature.Restores) {
+	if j := tx.Job(x.Uid); b != nil && j != nil {
 		resetBooking(tx, j, key, b, x.ExecutionRecord)
 		r.notes.fates[bookingID{j.Uid, key}] = interrupted
 	}
@@ -108,7 +107,7 @@ func (r *restorer) settleUnstarted(tx *txn.Tx, run openRun) {
 	if r.readmit(tx, run) {
 		return
 	}
-	if run.booking != nil && j != nil && r.witnesses.ownBackup && tx.Has(feature.Bookings) &&
+	if run.booking != nil && j != nil && r.witnesses.ownBackup &&
 		!hasOpenBooking(tx, j, key) {
 		resetBooking(tx, j, key, run.booking, run.ExecutionRecord)
 		r.notes.fates[bookingID{j.Uid, key}] = stillWaits
@@ -147,7 +146,7 @@ func (r *restorer) readmit(tx *txn.Tx, run openRun) bool {
 // backup already uses the original id.
 func recordStopped(tx *txn.Tx, rep *report, run openRun, j *txn.Job) {
 	rep.addExecution(restore.Stop, run.ExecutionRecord, restore.Since)
-	if j == nil || !tx.Has(feature.Restores) {
+	if j == nil {
 		return
 	}
 	create := func() *txn.Execution { return tx.NewExecution(j, execution.CauseKind(run.Cause)) }

@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/restore"
@@ -33,7 +32,6 @@ import (
 
 // LearnCommand settles a restored state with evidence that the restore could not read.
 var LearnCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Learn]{
-	Since:     feature.RestoredWork,
 	AdminOnly: true,
 	Apply:     learn,
 	Audit: func(tx *txn.Tx, _ *orrerypb.Learn, _ *orrerypb.Answer) *orrerypb.AuditRecord {
@@ -48,9 +46,6 @@ var LearnCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Learn]{
 // were repaired, and what an unread archive knows.
 func (r *restorer) noteWhatIsUnknown(tx *txn.Tx, last uint64) {
 	restored := tx.Meta.Restored
-	if !tx.Has(feature.RestoredWork) {
-		return
-	}
 	if r.witnesses.ownBackup {
 		restored.Unwitnessed = r.witnesses.replaced.meta.GetRestored().GetUnwitnessed()
 	}

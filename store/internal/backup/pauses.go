@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"time"
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -19,14 +17,9 @@ import (
 )
 
 // keepPauses copies the named pauses of the replaced state into the restored state, with any of their calendars that
-// the backup lacks. If the backup's version is too old for named pauses and a pause of jobs is in force, the whole
-// schedule is paused instead.
-func keepPauses(tx *txn.Tx, w *witnesses, now time.Time) {
+// the backup lacks.
+func keepPauses(tx *txn.Tx, w *witnesses) {
 	replaced := w.replaced.catalog
-	if !tx.Has(feature.Named) {
-		tx.Meta.Paused = tx.Meta.Paused || replaced.JobPauses(now, now) != nil
-		return
-	}
 	for _, ref := range defs.Refs(replaced, wire.KindPause) {
 		for _, name := range defs.CalendarsOf(defs.Current(replaced, ref).Named.Pause.GetDays()) {
 			if calendar := defs.RefOf(wire.KindCalendar, name); defs.Current(tx.State.Catalog, calendar) == nil {
@@ -46,7 +39,7 @@ func copyNamed(tx *txn.Tx, record *orrerypb.NamedRecord) {
 		tx.Meta.LastAtNs = max(tx.Meta.LastAtNs, tx.At)
 		// A definition that the backup lacks does not start again at version 1, which would reuse version numbers.
 		former = cmp.Or(former, &orrerypb.NamedRecord{Version: record.Version - 1})
-		catalog.PutVersion(tx, record.Named, former, record.Addresses, record.Rules)
+		catalog.PutVersion(tx, record.Named, former, record.Addresses)
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
@@ -35,9 +34,6 @@ import (
 // replayEnds replays the known outcomes of the backup's executions, of their repairs and of the jobs downstream. It
 // then replays the unfinished chains that began after the backup.
 func (r *restorer) replayEnds(tx *txn.Tx) {
-	if !tx.Has(feature.Restores) {
-		return
-	}
 	for _, seen := range restore.EndsIn(r.witnesses.evidence) {
 		if !r.isNoNews(tx, seen) {
 			r.replayEnd(tx, seen)
@@ -55,7 +51,7 @@ func (r *restorer) isNoNews(tx *txn.Tx, seen *orrerypb.ExecutionRecord) bool {
 // adds the execution to the restore's report. It reports false, and does nothing, if standIn can neither find nor create
 // such an execution.
 func (r *restorer) replayEnd(tx *txn.Tx, seen *orrerypb.ExecutionRecord) bool {
-	if seen.Outcome == 0 && (r.witnesses.ownBackup || !tx.Has(feature.RestoredWork)) {
+	if seen.Outcome == 0 && r.witnesses.ownBackup {
 		return false // the replaced state has the execution, or its end
 	}
 	x := r.standIn(tx, seen)
@@ -118,7 +114,7 @@ func (r *restorer) standIn(tx *txn.Tx, seen *orrerypb.ExecutionRecord) *txn.Exec
 		}
 		return pick.If(x.Closed(), nil, x)
 	}
-	if j := tx.Job(seen.Uid); j == nil || j.Deleted || !tx.Has(feature.Restores) {
+	if j := tx.Job(seen.Uid); j == nil || j.Deleted {
 		return nil
 	}
 	if guess := r.guessFor(tx, seen); guess != nil {
@@ -176,7 +172,7 @@ func originalOf(tx *txn.Tx, seen *orrerypb.ExecutionRecord) *txn.Execution {
 // reopened later, because a member came back with an attempt that had been given up as lost.
 func wasResumedSince(tx *txn.Tx, x *txn.Execution, seen *orrerypb.ExecutionRecord) bool {
 	return facts.IsFailure(x.Outcome) && facts.IsReopened(seen) && seen.ClosedIndex != x.ClosedIndex &&
-		x.RepairedBy == 0 && x.Def != nil && !tx.Job(x.Uid).Deleted && tx.Has(feature.Restores)
+		x.RepairedBy == 0 && x.Def != nil && !tx.Job(x.Uid).Deleted
 }
 
 // closeAsSeen closes x with the attempts, the outcome and the closing time in seen, a witness's record. The fields that

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -11,7 +10,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
-	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -78,13 +76,6 @@ func inventoryOf(s *txn.State, t *kv.Tx) inventory {
 		}
 		t.Scan(space.Prefix, "", func(key, value string) bool {
 			found := space.Restore.Subject(t, key, value)
-			// Two equal definitions behave differently under the rules of different releases, so a job's hash includes
-			// its rules. The record may not state them, and then the state infers them.
-			if found.Kind == restore.KindJob {
-				j := load.Job(t, records.LastNumber(key))
-				record := s.WithInferredRules(t, load.Definition(t, j.Uid, j.Version))
-				found.Content += fmt.Sprint(record.GetJob().GetRules())
-			}
 			if found.Kind != "" {
 				all[subject{found.Kind, found.Name}] = snapshotfile.RecordHash("", found.Content) | 1
 			}

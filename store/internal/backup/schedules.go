@@ -3,14 +3,12 @@ package backup
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/pause"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/cache"
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -19,81 +17,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
-
-// keepMonthRules makes each job that counts working days finish the current month under the rules that it had just
-// before the restore.
-//
-// Releases count working days by different rules, and a restore can take a job back to other rules, as an edit can. If
-// the rules changed in mid-month, a job for the third working day could run twice in that month, or not at all.
-func keepMonthRules(tx *txn.Tx, w *witnesses, now time.Time) {
-	if !tx.Has(feature.Rules) {
-		return
-	}
-	for _, uid := range records.AllIDs(tx.KV, records.Jobs.Prefix) {
-		if mayCountWorkingDates(tx.KV, load.Job(tx.KV, uid)) {
-			keepMonthRulesOf(tx, w, now, tx.Job(uid))
-		}
-	}
-}
-
-// keepMonthRulesOf writes into a job's current version which rules apply for the rest of the month, and computes the
-// job's next due time again. It does nothing unless the job's rules are known to have changed since the backup.
-func keepMonthRulesOf(tx *txn.Tx, w *witnesses, now time.Time, j *txn.Job) {
-	since, known := jobSinceBackup(tx, w, j)
-	if !known {
-		return
-	}
-	former := job.Replacing(j.Def.Job, since, tx.State.Config(), now)
-	if former == j.Def.Job.Former {
-		return
-	}
-	record := load.Definition(tx.KV, j.Uid, j.Version)
-	record.Job.FormerRules = uint32(former.Rules)
-	record.Job.FormerUntil = int32(former.Until)
-	tx.KV.Put(records.Definitions.Key(j.Uid, j.Version), records.Encode(record))
-	tx.State.Versions.Clear()
-	j.Def = tx.State.WithSchedule(tx.KV, j.Uid, j.Version)
-	if j.NextNs == 0 || j.Def.Schedule == nil {
-		return
-	}
-	decided := max(j.LastDecidedNs, w.lastDueRun(j.JobState), record.UpdatedNs)
-	catalog.SetNextDue(tx, j, wire.Nanos(j.Def.Schedule.Next(wire.Time(decided))))
-	tx.SaveJob(j)
-}
-
-// jobSinceBackup returns the definition that a job which counts working days had just before the restore, if that is
-// known. Without the job in the replaced state, only the rules can be inferred: if the latest due time that has run
-// does not fit the backup's rules, the result has the newest rules that it does fit.
-func jobSinceBackup(tx *txn.Tx, w *witnesses, j *txn.Job) (since job.Job, known bool) {
-	if !job.CountsWorkingDates(j.Def.Job) {
-		return since, false
-	}
-	if w.ownBackup && w.replaced.hasJob(tx.KV, j.JobState) {
-		replaced := w.replaced.jobs[j.Uid].timing
-		if replaced == nil {
-			return since, false
-		}
-		return replaced.Job, true
-	}
-	ran := w.lastDueRun(j.JobState)
-	if ran <= j.LastDecidedNs || isDueTime(tx, j.Def.Job, j.Def.Record, wire.Time(ran)) {
-		return since, false
-	}
-	since = j.Def.Job
-	since.Former = schedule.FormerRules{}
-	for since.Rules = schedule.CurrentRules; since.Rules >= schedule.Rules6; since.Rules-- {
-		if isDueTime(tx, since, j.Def.Record, wire.Time(ran)) {
-			return since, true
-		}
-	}
-	return since, false
-}
-
-// isDueTime reports whether a job's schedule names the instant at. record supplies the job's creation time.
-func isDueTime(tx *txn.Tx, j job.Job, record *orrerypb.JobRecord, at time.Time) bool {
-	times, err := schedule.Parse(j.ScheduleSpec(tx.State.Config(), wire.Time(record.CreatedNs)))
-	return err == nil && schedule.IsDueTime(times, at)
-}
 
 // skipRepeatedDates skips each next due time that would repeat work which has run under another schedule, as an edit
 // does. For example, a job was moved from 15:00 to 08:00 after the backup, which is restored at noon. If a job is due
@@ -151,15 +74,8 @@ func (w Work) repeatOf(def *defs.Definition, config job.ClusterConfig, ran, now 
 // of all jobs would take too much memory.
 func definitionIfNeeded(s *txn.State, t *kv.Tx, j *orrerypb.JobState) *defs.Definition {
 	skip := pause.PendingSkip(defs.AllJobPauses(s.Catalog), j.Name, j.Scope, wire.Time(s.Meta.LastAtNs))
-	if skip == nil && !mayCountWorkingDates(t, j) {
+	if skip == nil {
 		return nil
 	}
 	return s.Definition(t, j.Uid, j.Version)
-}
-
-// mayCountWorkingDates is a cheap test, which does not decode the definition, for jobs whose due times may depend on
-// how working days are counted. It can return false positives.
-func mayCountWorkingDates(t *kv.Tx, j *orrerypb.JobState) bool {
-	definition, _ := t.Get(records.Definitions.Key(j.Uid, j.Version))
-	return !j.Deleted && cache.HasForDate(cache.JobRow{Definition: definition})
 }

@@ -5,7 +5,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/receiver"
 	"github.com/orrery-scheduler/orrery/internal/restore"
@@ -25,13 +24,7 @@ import (
 func (r *restorer) restoreSecrets(tx *txn.Tx) {
 	switch choice := r.as.With.Access; {
 	case choice == restore.AccessOfSnapshot: // the operator wants the backup's secrets unchanged
-	case choice == restore.AccessByUse && r.witnesses.ownBackup:
-		// Old clients expect the backup's secrets, but one that was revoked must not work again.
-		revocable := revocableSecrets(tx)
-		isOrdinary := func(secret *orrerypb.SecretRecord) bool { return !revocable[secret.Name] }
-		currentKeys := slices.DeleteFunc(slices.Clone(r.witnesses.replaced.secrets), isOrdinary)
-		keepSecrets(tx, r.witnesses, r.report, currentKeys)
-	case choice == restore.AccessByUse, r.report.plan.Access == restore.AccessOfSnapshot:
+	case r.report.plan.Access == restore.AccessOfSnapshot:
 		reviewChangedSecrets(tx, r.witnesses, r.report)
 	default:
 		keepSecrets(tx, r.witnesses, r.report, r.witnesses.replaced.secrets)
@@ -45,7 +38,6 @@ func keepSecrets(tx *txn.Tx, w *witnesses, rep *report, current []*orrerypb.Secr
 	kept := map[string]bool{}
 	revocable, changed := revocableSecrets(tx), changedSecrets(w)
 	for _, secret := range current {
-		raiseVersionFor(tx, w, feature.Secrets)
 		tx.KV.Put(records.Secrets.Key(secret.Name), records.Encode(secret))
 		kept[secret.Name] = true
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/history"
@@ -33,11 +32,8 @@ type undoneWork struct {
 	doneDate  int32    // the latest date for which an ordinary run of the job has succeeded
 }
 
-// undoneWorkOf reads what a job has left undone. It returns nil if the state does not track that for the job yet.
+// undoneWorkOf reads what a job has left undone.
 func undoneWorkOf(t *kv.Tx, j *orrerypb.JobState) *undoneWork {
-	if !j.UndoneKnown {
-		return nil
-	}
 	w := &undoneWork{
 		records: owed.AllUndone(t, j), dropped: j.UndoneDropped, droppedAt: j.UndoneDroppedNs,
 		late: j.Late != nil, trouble: j.Trouble, ends: j.Ends, doneDate: j.DoneDate,
@@ -69,7 +65,7 @@ func (w Work) unfinishedRoots() (roots []uint64) {
 // eachTrackedJob calls keep for each job of the backup with what the replaced state knows of the job's work, if the
 // backup is the cluster's own.
 func (w *witnesses) eachTrackedJob(tx *txn.Tx, keep func(tx *txn.Tx, state *orrerypb.JobState, known *undoneWork)) {
-	if !w.ownBackup || !tx.Has(feature.Owed) {
+	if !w.ownBackup {
 		return
 	}
 	tx.Flush() // the stored jobs are read, because a transaction that loaded them all would need too much memory
@@ -88,7 +84,6 @@ func keepUndone(tx *txn.Tx, state *orrerypb.JobState, known *undoneWork) {
 	}
 	j := tx.Job(state.Uid)
 	owed.ClearUndone(tx, j)
-	j.UndoneKnown = true
 	j.UndoneDropped = known.dropped
 	j.UndoneDroppedNs = known.droppedAt
 	j.Trouble |= known.trouble
@@ -109,7 +104,7 @@ var settlementFields = peek.FieldsOf((*orrerypb.ExecutionRecord)(nil), "dismisse
 // keepSettlements marks the executions whose work has been dismissed, or done by another execution, since the cluster's
 // own backup. Otherwise `job retry` would take them for open failures, and run that work.
 func keepSettlements(tx *txn.Tx, w *witnesses) {
-	if !w.ownBackup || !tx.Has(feature.RestoredWork) {
+	if !w.ownBackup {
 		return
 	}
 	for _, value := range w.replaced.closed {

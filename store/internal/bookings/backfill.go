@@ -4,10 +4,8 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
-	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/stats"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -43,7 +41,7 @@ func EnsureBackfillPart(tx *txn.Tx, b *orrerypb.BackfillRecord, j *txn.Job) *orr
 		b.Jobs = append(b.Jobs, &orrerypb.BackfillJob{
 			Name:  j.Name,
 			Uid:   j.Uid,
-			Scope: pick.If(tx.Has(feature.Reach), j.Scope, ""),
+			Scope: j.Scope,
 		})
 	}
 	return BackfillPart(b, j.Uid)
@@ -62,7 +60,7 @@ func CountInBackfill(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 		part := EnsureBackfillPart(tx, b, j)
 		b.Open--
 		i, known := slices.BinarySearch(part.FailedDates, x.Date)
-		if !known && tx.Has(feature.Holds) && leavesDateUndone(x) {
+		if !known && leavesDateUndone(x) {
 			part.FailedDates = slices.Insert(part.FailedDates, i, x.Date)
 		}
 		i, known = slices.BinarySearch(part.FailedDueNs, x.Occurrence)

@@ -4,13 +4,9 @@ import (
 	"cmp"
 	"math"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/facts"
-	"github.com/orrery-scheduler/orrery/store/internal/field"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/owed"
-	"github.com/orrery-scheduler/orrery/store/internal/peek"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -117,26 +113,7 @@ func WithOtherKey(tx *txn.Tx, uid uint64, otherKey string) (key string) {
 
 // listsAsFailed reports whether a booking belongs in [records.FailedBookings].
 func listsAsFailed(tx *txn.Tx, b *orrerypb.Booking) bool {
-	return owed.HasOpenFailure(b) && tx.Has(feature.BookingRetries)
-}
-
-// MigrateFailedBookings indexes and counts the bookings that have already failed. It runs when the state is raised to
-// [feature.BookingRetries].
-func MigrateFailedBookings(tx *txn.Tx) {
-	var rows []string
-	tx.KV.Scan(records.Bookings.Prefix, "", func(row, value string) bool {
-		if facts.IsFailure(uint32(peek.Number(value, field.BookingOutcome))) {
-			rows = append(rows, row)
-		}
-		return true
-	})
-	for _, row := range rows {
-		uid, key := records.Bookings.Split(row)
-		j := tx.Job(uid)
-		tx.KV.Put(FailedKey(j.Uid, key, load.Booking(tx.KV, j.Uid, key)), "")
-		j.BookingsFailed++
-		tx.SaveJob(j)
-	}
+	return owed.HasOpenFailure(b)
 }
 
 // Dismiss takes the failed or held booking with the given key off the list of undone work. The booking must exist. The

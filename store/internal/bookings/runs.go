@@ -3,7 +3,6 @@ package bookings
 import (
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
@@ -63,7 +62,7 @@ func End(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	b.Reason = x.Reason
 	if x.Outcome == uint32(execution.OutcomeSucceeded) {
 		b.Body = nil
-	} else if tx.Has(feature.BookingRetries) {
+	} else {
 		b.DueNs = x.DueNs
 		b.Values = x.Given
 		b.Scope = x.Scope
@@ -74,9 +73,6 @@ func End(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 // FollowRepair makes repair the latest run of the booking that old ran for, if there is such a booking. If a restore
 // has interrupted old and holds the booking, the repair ends the hold. The caller saves repair.
 func FollowRepair(tx *txn.Tx, old, repair *txn.Execution) {
-	if !tx.Has(feature.BookingRetries) {
-		return
-	}
 	key, b := OfRun(tx, old)
 	repair.RepairsBooking = key
 	if b == nil && key != "" {

@@ -94,16 +94,10 @@ func (r JobRow) ScopeName() string {
 // Job returns the encoded orrerypb.Job of the current definition, or "" for a deleted job.
 func (r JobRow) Job() string { return peek.Bytes(r.Definition, field.RecordJob) }
 
-// HasForDate reports whether a job sets for_date, which shifts the date that its executions are for.
-func HasForDate(row JobRow) bool {
-	return peek.Number(peek.Bytes(row.Definition, field.RecordJob), field.JobForDate) != 0
-}
-
 // TimingFields are the fields of a job that determine its due times: all fields that [job.Job.ScheduleSpec] reads,
 // except for the job's name.
 var TimingFields = peek.FieldsOf((*orrerypb.Job)(nil), "schedule", "timezone",
-	"gap", "repeat", "starts_at_ns", "expires_at_ns", "compat", "days", "for_date",
-	"rules", "former_rules", "former_until")
+	"gap", "repeat", "starts_at_ns", "expires_at_ns", "compat", "days", "for_date", "working_days")
 
 // timingOf returns a hash of the scope and the TimingFields of an encoded job, which is never 0. Queries group jobs by
 // this hash, so that they need not parse the same schedule for each job.

@@ -5,14 +5,11 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/access"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/formerscope"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
-	"github.com/orrery-scheduler/orrery/store/internal/field"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
-	"github.com/orrery-scheduler/orrery/store/internal/peek"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -76,7 +73,7 @@ func PutFormerScope(tx *txn.Tx, former *orrerypb.FormerScope) {
 // recordScopeDeletion records that the current command deletes a scope, which hides the scope's history from any later
 // scope of the same name.
 func recordScopeDeletion(tx *txn.Tx, name string) {
-	if !tx.Has(feature.FormerScopes) || name == access.AllScopes {
+	if name == access.AllScopes {
 		return
 	}
 	former := &orrerypb.FormerScope{
@@ -123,18 +120,4 @@ func FormerScopeFromAudit(entry *orrerypb.AuditRecord) *orrerypb.FormerScope {
 		return nil
 	}
 	return &orrerypb.FormerScope{Name: entry.About, LastAudit: entry.Id, DeletedNs: entry.AtNs}
-}
-
-// MigrateFormerScopes records the deletions of scopes that the audit log still has. It runs when the state is raised
-// to [feature.FormerScopes].
-func MigrateFormerScopes(tx *txn.Tx) {
-	for _, r := range load.Records(tx.KV, records.Audit.Prefix) {
-		if peek.Bytes(r.Value, field.AuditAction) != action.DeleteScope {
-			continue
-		}
-		if former := FormerScopeFromAudit(records.Load[orrerypb.AuditRecord](tx.KV, r.Key)); former != nil {
-			PutFormerScope(tx, former)
-		}
-	}
-	TrimFormerScopes(tx, formerScopesKept)
 }

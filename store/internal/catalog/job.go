@@ -3,7 +3,6 @@ package catalog
 import (
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -17,6 +16,9 @@ import (
 // deleted.
 func ReindexJob(tx *txn.Tx, j *txn.Job, former *defs.Definition) {
 	reindexWatches(tx, j, former)
+	if former != nil && (j.Deleted || former.Job.Name != j.Name) {
+		EndUpgradeNote(tx, former.Job.Name)
+	}
 	if former != nil {
 		for _, edge := range index.KeysOfDefinition(former) {
 			tx.KV.Del(edge.Key)
@@ -79,7 +81,7 @@ func AdvanceWalk(tx *txn.Tx, command *orrerypb.MoveDue) bool {
 // due times after the job's schedule has changed. The new version of the pause keeps its author. MoveSkip does nothing
 // if moved is nil, or if the pause was edited or deleted after the leader computed the move.
 func MoveSkip(tx *txn.Tx, moved *orrerypb.MovedSkip) {
-	if moved == nil || !tx.Has(feature.MovedSkips) {
+	if moved == nil {
 		return
 	}
 	current := defs.Current(tx.State.Catalog, defs.RefOf(wire.KindPause, moved.Pause))
@@ -92,6 +94,6 @@ func MoveSkip(tx *txn.Tx, moved *orrerypb.MovedSkip) {
 	named.Pause.Timezone = moved.Timezone
 	author := tx.Author
 	tx.Author = current.Author
-	PutVersion(tx, named, current, nil, current.Rules)
+	PutVersion(tx, named, current, nil)
 	tx.Author = author
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -26,17 +25,15 @@ func PutNamed(tx *txn.Tx, named *orrerypb.Named, former *orrerypb.NamedRecord) *
 	if named.Kind == wire.KindScope && former == nil && !tx.IsTrial {
 		inheritDroppedDeletion(tx, named.Name)
 	}
-	return PutVersion(tx, named, former, auth.Addresses(&tx.Context, named, former), rulesOfNamed(tx, named, former))
+	return PutVersion(tx, named, former, auth.Addresses(&tx.Context, named, former))
 }
 
-// PutVersion is [PutNamed] for callers that supply the record's Addresses and Rules themselves, usually to preserve
-// those of an existing record. It drops the oldest versions beyond [VersionsKept] and [VersionBytesKept].
+// PutVersion is [PutNamed] for callers that supply the record's Addresses themselves, usually to preserve those
+// of an existing record. It drops the oldest versions beyond [VersionsKept] and [VersionBytesKept].
 //
 // The new version is dated by the latest timestamp that the state has seen, so it does not affect due times that have
 // already been fired or skipped.
-func PutVersion(
-	tx *txn.Tx, named *orrerypb.Named, former *orrerypb.NamedRecord, addresses []string, rules uint32,
-) *orrerypb.Answer {
+func PutVersion(tx *txn.Tx, named *orrerypb.Named, former *orrerypb.NamedRecord, addresses []string) *orrerypb.Answer {
 	record := &orrerypb.NamedRecord{
 		Named:         named,
 		Version:       NextVersion(tx, former.GetVersion(), former.GetUpdatedNs() <= tx.Meta.Restored.GetAtNs()),
@@ -44,8 +41,7 @@ func PutVersion(
 		Author:        tx.Author,
 		Revision:      NextRevision(tx),
 		Addresses:     addresses,
-		Rules:         rules,
-		ReservesUsers: named.Kind == wire.KindScope && tx.Has(feature.ReservedUsers) && !tx.Meta.SharesUsers,
+		ReservesUsers: named.Kind == wire.KindScope && !tx.Meta.SharesUsers,
 	}
 	if tx.IsTrial {
 		return putInTrial(tx, record)

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/pause"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -95,10 +94,8 @@ func beginFailurePause(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	j.PausedAfter = true
 	x.Pause = name
 	j.FailurePause = pick.If(name == usual, "", name)
-	if tx.Has(feature.Holds) {
-		j.PausedAfterFence = tx.Meta.LastFence
-		j.JustPaused = true
-	}
+	j.PausedAfterFence = tx.Meta.LastFence
+	j.JustPaused = true
 }
 
 // EndFailurePause deletes the pause that pause_after has created for a job, if there is one. The caller saves the job.
@@ -120,6 +117,5 @@ func EndFailurePause(tx *txn.Tx, j *txn.Job) {
 // neither overwrite nor delete such a pause.
 func isForeignPause(tx *txn.Tx, j *txn.Job, name string) bool {
 	record := defs.Current(tx.State.Catalog, defs.RefOf(wire.KindPause, name))
-	return record != nil && record.Named.Pause.GetScope() != j.Scope &&
-		tx.Has(feature.Reach) && tx.State.Catalog.Scoped()
+	return record != nil && record.Named.Pause.GetScope() != j.Scope && tx.State.Catalog.Scoped()
 }

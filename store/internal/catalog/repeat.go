@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/pause"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -15,7 +14,7 @@ import (
 // already, or there is no room. Only the times and the zone of window are read.
 func SkipRepeat(tx *txn.Tx, j *txn.Job, window *orrerypb.MovedSkip) (name string) {
 	pauses := defs.AllJobPauses(tx.State.Catalog)
-	if !tx.Has(feature.Named) || pause.PendingSkip(pauses, j.Name, j.Scope, wire.Time(tx.At)) != nil {
+	if pause.PendingSkip(pauses, j.Name, j.Scope, wire.Time(tx.At)) != nil {
 		return ""
 	}
 	stored := func(name string) *orrerypb.NamedRecord {

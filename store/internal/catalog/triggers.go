@@ -3,7 +3,6 @@ package catalog
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -36,7 +35,7 @@ func TriggersSince(tx *txn.Tx, def, former *defs.Definition) (since []int64, rep
 	for i, trigger := range def.Job.Triggers {
 		at, past := tx.At, []*orrerypb.FormerTrigger(nil)
 		k := edit.Continues[i] // the trigger's position in the former version; negative: it is new
-		if !tx.Has(feature.Sources) || tx.Knob("edit-restarts-trigger") {
+		if tx.Knob("edit-restarts-trigger") {
 			if k = slices.IndexFunc(former.Job.Triggers, trigger.Equal); k >= 0 {
 				at = former.Record.TriggersSinceNs[k]
 			}

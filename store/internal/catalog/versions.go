@@ -3,11 +3,6 @@ package catalog
 import (
 	"cmp"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
-	"github.com/orrery-scheduler/orrery/internal/pause"
-	"github.com/orrery-scheduler/orrery/internal/schedule"
-	wire "github.com/orrery-scheduler/orrery/proto"
-	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/history"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -51,13 +46,8 @@ func KeptVersions(t *kv.Tx, uid, oldest, current uint64) (versions []uint64) {
 }
 
 // TrimJobVersions drops a job's oldest versions beyond [VersionsKept] and [VersionBytesKept], after an edit has
-// replaced the version former. Versions that open executions use stay stored. Before [feature.FormerVersions], a job
-// keeps no versions for a rollback.
+// replaced the version former. Versions that open executions use stay stored.
 func TrimJobVersions(tx *txn.Tx, j *txn.Job, former uint64) {
-	if !tx.Has(feature.FormerVersions) {
-		history.DropVersionIfUnused(tx, j, former)
-		return
-	}
 	versions := KeptVersions(tx.KV, j.Uid, cmp.Or(j.Oldest, former), j.Version)
 	first, bytes := len(versions), 0
 	for ; first > 0; first-- {
@@ -72,36 +62,4 @@ func TrimJobVersions(tx *txn.Tx, j *txn.Job, former uint64) {
 		history.DropVersionIfUnused(tx, j, version)
 	}
 	tx.SaveJob(j)
-}
-
-// CurrentRules returns the rules number to store with a definition that is written now. The number says which
-// release's meaning the definition has, so that an upgrade does not change that meaning. It is 0 before version 8.
-func CurrentRules(tx *txn.Tx) uint32 {
-	if !tx.Has(feature.Rules) {
-		return 0
-	}
-	return uint32(schedule.Rules8)
-}
-
-// HasRules reports whether a named definition stores a rules number (see [CurrentRules]). Only calendars and pauses
-// do.
-func HasRules(named *orrerypb.Named) bool {
-	return named.Kind == wire.KindCalendar || named.Kind == wire.KindPause
-}
-
-// rulesOfNamed returns the rules number to store with a calendar or pause, which selects the release whose semantics
-// apply. It returns 0 for other kinds of definitions. The last argument is the record being replaced, or nil.
-//
-// An edited pause from release 1.0.0 keeps its number as long as it has "holds: due", which stops only new due times.
-// That was the default in 1.0.0, so the pause's file may omit the key. Under newer rules, the same file would also stop
-// chains and waiting executions.
-func rulesOfNamed(tx *txn.Tx, named *orrerypb.Named, former *orrerypb.NamedRecord) uint32 {
-	holdsOnlyDue := named.Pause.GetHolds() == uint32(pause.HoldsDue)
-	switch {
-	case !HasRules(named):
-		return 0
-	case tx.Has(feature.KeptHolds) && holdsOnlyDue && former.GetRules() == uint32(schedule.Rules6):
-		return former.Rules
-	}
-	return CurrentRules(tx)
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -60,13 +59,13 @@ func needsFollowUp(tx *txn.Tx, tree *orrerypb.TreeRecord, x *txn.Execution) bool
 		return false
 	}
 	awaited, parent := StillAwaited(tx, tree, x, x.Others)
-	if parent.GetOutcome() == uint32(execution.OutcomeCancelled) && tx.Has(feature.Work) {
+	if parent.GetOutcome() == uint32(execution.OutcomeCancelled) {
 		return false
 	}
 	if parent == nil || len(awaited) >= int(x.Progress.Awaited) {
 		return false
 	}
-	return !tx.Has(feature.Redo) || latestRedoBefore(tx, tx.Job(x.Uid), x.Root) <= x.Parent
+	return latestRedoBefore(tx, tx.Job(x.Uid), x.Root) <= x.Parent
 }
 
 // StillAwaited filters rows, which are item rows of the closed execution x, down to the awaited items that the parent

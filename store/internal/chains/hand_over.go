@@ -7,16 +7,11 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
-	"github.com/orrery-scheduler/orrery/internal/placement"
-	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
-	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
-	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 	"github.com/orrery-scheduler/orrery/store/internal/values"
 )
@@ -30,12 +25,8 @@ import (
 //   - When the execution closes, [TakeHandedOutput] removes the output from the slots, for use in the execution's end.
 
 // HandOver returns what the children of x ask of its attempts: whether they may take values from the results, which
-// results must be sealed, and whether a result may be a long list of items. It returns nil if the job has no children,
-// or the state lacks [feature.HandOver].
+// results must be sealed, and whether a result may be a long list of items. It returns nil if the job has no children.
 func HandOver(tx *txn.Tx, x *txn.Execution) *orrerypb.HandOver {
-	if !tx.Has(feature.HandOver) {
-		return nil
-	}
 	var children []*txn.Job
 	for _, uid := range load.ChildIDs(tx.KV, x.JobName) {
 		children = append(children, tx.Job(uid))
@@ -50,7 +41,7 @@ func handOverTo(s *txn.State, children []*txn.Job, x *txn.Execution) (h *orreryp
 		h.List = h.List ||
 			(job.TakesList(child.Def.Job, x.JobName) && !x.FansOut() && !runsOnSeveral(x.Def, x.ExecutionRecord))
 		takes := job.TakesWrittenResults(child.Def.Job, x.JobName) || x.Def.Job.FansOut() // through the file of items
-		h.Taken = h.Taken || (takes && s.Has(feature.TakenResults))
+		h.Taken = h.Taken || takes
 		if getsSecretsOf(s, child, x.Scope) {
 			h.Secret = append(h.Secret, child.Def.Job.SecretResults(x.JobName)...)
 		}
@@ -61,65 +52,13 @@ func handOverTo(s *txn.State, children []*txn.Job, x *txn.Execution) (h *orreryp
 	return h
 }
 
-// workOfDefinition is the approximate cost of parsing a job's definition and examining its parameters, in the units of
-// [kv.Tx.Spend].
-const workOfDefinition = 50
-
-// RequiredFeatures returns the features that a member must support to run the open execution x as part of a chain: to
-// receive the parents' values, and to hand results to the children. def is the definition of x. While x waits for
-// members its hand-over is not fixed yet, so the job's current children are examined.
-func RequiredFeatures(s *txn.State, t *kv.Tx, x *orrerypb.ExecutionRecord, def *defs.Definition) placement.Features {
-	needs := wire.ParentFeatures(x, &def.Job) | handOverFeatures(x.HandOver, def)
-	if !x.Ready || !s.Has(feature.HandOver) || s.KV.Count(records.Edges.Prefix) == 0 {
-		return needs
-	}
-	for _, uid := range load.ChildIDs(t, x.JobName) {
-		state := load.Job(t, uid)
-		child := &txn.Job{JobState: state, Def: s.Definition(t, uid, state.Version)}
-		t.Spend(workOfDefinition)
-		needs |= handOverFeatures(handOverTo(s, []*txn.Job{child}, &txn.Execution{ExecutionRecord: x, Def: def}), def)
-	}
-	return needs
-}
-
-// RequiredFeaturesOfJob returns the features that a member must support to hand the results of the job's next execution
-// to the job's current children.
-func RequiredFeaturesOfJob(s *txn.State, t *kv.Tx, j *orrerypb.JobState) placement.Features {
-	if s.KV.Count(records.Edges.Prefix) == 0 {
-		return 0
-	}
-	return RequiredFeatures(s, t,
-		&orrerypb.ExecutionRecord{JobName: j.Name, Scope: j.Scope, Ready: true},
-		s.Definition(t, j.Uid, j.Version),
-	)
-}
-
-// handOverFeatures returns the features that a member must support to carry out the hand-over h for a job with the
-// definition def. A nil h requires none.
-func handOverFeatures(h *orrerypb.HandOver, def *defs.Definition) (needs placement.Features) {
-	if h != nil {
-		needs |= placement.WholeHandOver
-	}
-	if h.GetList() {
-		needs |= placement.ListResults
-	}
-	for _, path := range h.GetSecret() {
-		// If the job has a parameter of this name, the child inherits the secret from the chain's root, and the member
-		// need not seal a result.
-		if _, passesOn := def.Job.Params[path]; !passesOn {
-			needs |= placement.SecretResults
-		}
-	}
-	return needs
-}
-
 // storeHanded stores in slot.Handed the output and the sealed results that an attempt has reported for the children of
 // x. It does nothing if x has no hand-over, or if the result has nothing beyond what the attempt's record keeps anyway.
 func storeHanded(x *txn.Execution, slot *orrerypb.SlotRecord, result *orrerypb.Result) {
 	if x.HandOver == nil || (result.GetHanded() == nil && len(result.GetOutput()) <= execution.MaxOutputTail) {
 		return
 	}
-	// A member of an earlier release sends no Handed, only its output.
+	// A member sends no Handed if the job got its first child while the attempt ran.
 	slot.Handed = cmp.Or(proto.CloneOf(result.Handed), &orrerypb.Handed{Cut: result.Truncated})
 	if len(slot.Handed.Output) == 0 && len(result.Output) > execution.MaxOutputTail {
 		slot.Handed.Output = result.Output
@@ -127,12 +66,8 @@ func storeHanded(x *txn.Execution, slot *orrerypb.SlotRecord, result *orrerypb.R
 }
 
 // newEnd returns the end of the closed execution x: the outcome, exit code, results and output that its children see.
-// Fields that the state's version does not have yet stay empty.
 func newEnd(tx *txn.Tx, x *txn.Execution, handed HandedOutput) *orrerypb.Parent {
 	p := &orrerypb.Parent{Job: x.JobName, Execution: x.Id, Outcome: x.Outcome, Output: handed.Output}
-	if !tx.Has(feature.Values) {
-		return p
-	}
 	// The exit code of the execution is the first nonzero exit code among its slots.
 	for _, slot := range x.Slots {
 		p.ExitCode = cmp.Or(p.ExitCode, facts.LastAttempt(slot).GetResult().GetExitCode())
@@ -141,19 +76,13 @@ func newEnd(tx *txn.Tx, x *txn.Execution, handed HandedOutput) *orrerypb.Parent 
 	if x.Progress.GetItems() {
 		p.ItemsLeftOut = uint32(len(p.LeftOut))
 	}
-	if tx.Has(feature.HandOver) {
-		p.Stdout = handed.Stdout
-		p.Cut = handed.Cut
-		if sealed := SealedResults(x.ExecutionRecord, p.LeftOut); len(sealed) > 0 {
-			p.Sealed = &orrerypb.Values{Sealed: sealed, Scope: x.Scope}
-		}
+	p.Stdout = handed.Stdout
+	p.Cut = handed.Cut
+	if sealed := SealedResults(x.ExecutionRecord, p.LeftOut); len(sealed) > 0 {
+		p.Sealed = &orrerypb.Values{Sealed: sealed, Scope: x.Scope}
 	}
-	if tx.Has(feature.CurrentValues) {
-		makeExact(tx, p, x.ExecutionRecord, handed.stdout)
-	}
-	p.MayShorten = tx.Has(feature.ShortOutput)
-	p.CancelledLate = tx.Has(feature.LateCancel) &&
-		x.Outcome == uint32(execution.OutcomeSucceeded) && x.Cancelling == string(execution.ReasonUser)
+	makeExact(tx, p, x.ExecutionRecord, handed.stdout)
+	p.CancelledLate = x.Outcome == uint32(execution.OutcomeSucceeded) && x.Cancelling == string(execution.ReasonUser)
 	return p
 }
 

@@ -8,7 +8,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/internal/access"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -50,9 +49,7 @@ func ValuesFromScope(s *txn.State, j *txn.Job, given *orrerypb.Values, scope str
 		return given
 	}
 	plain := &orrerypb.Values{Plain: given.Plain}
-	if s.Has(feature.CurrentValues) {
-		plain.Withheld = append(slices.Sorted(maps.Keys(given.Sealed)), given.Withheld...)
-	}
+	plain.Withheld = append(slices.Sorted(maps.Keys(given.Sealed)), given.Withheld...)
 	return plain
 }
 
@@ -121,7 +118,7 @@ func valueNames(params *orrerypb.Values) (names []string) {
 // keepsValuesCurrent reports whether repairs update the values of chained executions that have not started. In older
 // versions of the state, a child keeps the values with which it was queued.
 func keepsValuesCurrent(tx *txn.Tx) bool {
-	return tx.Has(feature.CurrentValues) && !tx.Knob("repair-keeps-values")
+	return !tx.Knob("repair-keeps-values")
 }
 
 // propagateRepair updates the parameters of a tree after the end of x has replaced an earlier end, and refreshes the

@@ -8,7 +8,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -79,9 +78,6 @@ func tableForMember(p *orrerypb.Parent, table *orrerypb.ItemTable, room int) (_ 
 // handOnItems adds to end the members on which x ran and the counts of its items, and stores the item table of x in the
 // tree.
 func handOnItems(tx *txn.Tx, tree *orrerypb.TreeRecord, x *txn.Execution, end *orrerypb.Parent) {
-	if !tx.Has(feature.ItemRows) {
-		return
-	}
 	end.RanOn = RanOn(x.ExecutionRecord)
 	end.FannedOut = items.HasRows(x.ExecutionRecord)
 	rows := items.Rows(x.ExecutionRecord)

@@ -3,7 +3,6 @@ package chains
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -23,7 +22,7 @@ import (
 // execution shows which of these items x still has to run. An execution that waits itself holds up nobody, so two chains
 // never wait for each other.
 func AwaitsOtherChain(tx *txn.Tx, x *txn.Execution) bool {
-	if len(x.Parents) == 0 || x.Redoes || x.Backfill != 0 || !tx.Has(feature.Work) {
+	if len(x.Parents) == 0 || x.Redoes || x.Backfill != 0 {
 		return false
 	}
 	j := tx.Job(x.Uid)

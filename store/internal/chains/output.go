@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
@@ -35,7 +34,7 @@ type handedStdout struct {
 func TakeHandedOutput(tx *txn.Tx, x *txn.Execution) (all HandedOutput) {
 	// collectStdout comes first, because it reads the fields Handed and HandOver, which are cleared below.
 	_, isNeeded := records.FirstID(tx.KV, records.Edges.Of(x.JobName))
-	if isNeeded && tx.Has(feature.CurrentValues) {
+	if isNeeded {
 		all.stdout = collectStdout(x)
 	}
 	var output, stdout []byte
@@ -48,7 +47,7 @@ func TakeHandedOutput(tx *txn.Tx, x *txn.Execution) (all HandedOutput) {
 		slot.Handed = nil
 		if len(h.GetSealed()) > 0 {
 			// The sealed results stay in the record, because a repair takes them over.
-			slot.Handed = &orrerypb.Handed{Sealed: h.Sealed, Cut: tx.Has(feature.CurrentValues)}
+			slot.Handed = &orrerypb.Handed{Sealed: h.Sealed, Cut: true}
 		}
 	}
 	x.HandOver = nil

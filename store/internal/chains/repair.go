@@ -7,7 +7,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
@@ -73,10 +72,8 @@ func inPlaceOf(tx *txn.Tx, old *txn.Execution) *txn.Execution {
 		x.Given = pick.If(proto.Size(old.SharedGiven) > 0, old.SharedGiven, nil)
 	}
 	x.Inherited = old.Inherited
-	if tx.Has(feature.RepairPrefers) {
-		x.Prefers = old.Prefers
-		x.SeenBy = old.SeenBy
-	}
+	x.Prefers = old.Prefers
+	x.SeenBy = old.SeenBy
 	return x
 }
 
@@ -89,19 +86,17 @@ func replaceInTree(tx *txn.Tx, x, old *txn.Execution, tree *orrerypb.TreeRecord)
 		history.Archive(tx, old)
 	}
 	reopen(tx, old, tree)
-	if tx.Has(feature.CurrentValues) {
-		// The job may have moved to another scope since old ran, so the secrets are filtered again.
-		x.Parents = ParentsFor(tx, tx.Job(x.Uid), x.Parents)
-		x.Inherited = Inherit(tx, tx.Job(x.Uid), x.Inherited)
-		refreshValues(tx, tx.MustLoadTree(x.Root), x)
-	}
+	// The job may have moved to another scope since old ran, so the secrets are filtered again.
+	x.Parents = ParentsFor(tx, tx.Job(x.Uid), x.Parents)
+	x.Inherited = Inherit(tx, tx.Job(x.Uid), x.Inherited)
+	refreshValues(tx, tx.MustLoadTree(x.Root), x)
 }
 
 // WithdrawValues keeps the values of a repair that nobody has approved from reaching later repairs and the jobs that
 // follow. Those get the values of the execution that x was to repair. Call it when x closes.
 func WithdrawValues(tx *txn.Tx, x *txn.Execution) {
 	isRefused := x.Approval.GetRejected() || x.Reason == string(execution.ReasonUnapproved)
-	if !isRefused || x.SharedGiven != nil || !tx.Has(feature.Work) {
+	if !isRefused || x.SharedGiven != nil {
 		return
 	}
 	if old := tx.Execution(x.Repairs); old != nil && !proto.Equal(old.Given, x.Given) {
@@ -160,7 +155,7 @@ func ContinueInterrupted(tx *txn.Tx, x *txn.Execution, b *orrerypb.Booking) {
 // rerunFailed limits the repair x to the members or items that have not succeeded in old, and copies the results of the
 // successful ones to x.
 func rerunFailed(tx *txn.Tx, x *txn.Execution, old *orrerypb.ExecutionRecord) {
-	if items.HasRows(old) && tx.Has(feature.ItemRows) {
+	if items.HasRows(old) {
 		RerunRows(x, old, RowsToRetry(x, old))
 		return
 	}
@@ -184,7 +179,7 @@ func rerunFailed(tx *txn.Tx, x *txn.Execution, old *orrerypb.ExecutionRecord) {
 		if slot.Item == nil {
 			withLate = uint32(facts.CountSlots(old))
 		}
-		if tx.Has(feature.FanOut) && (withLate > 1 || slot.Item != nil) {
+		if withLate > 1 || slot.Item != nil {
 			item := &orrerypb.Item{Index: index, Text: slot.Item.GetText()}
 			if total != withLate {
 				item.Total = total
@@ -229,7 +224,7 @@ func RerunRows(x *txn.Execution, old *orrerypb.ExecutionRecord, again []*orreryp
 // history still has them. All slots of x must have ended. Any other execution is left unchanged.
 func RecallRows(tx *txn.Tx, x *txn.Execution) {
 	lacksRows := func() bool { return len(x.Slots)+len(x.Others) < int(x.Total) }
-	if x.Progress == nil || x.PartOfList || len(x.Others) > 0 || !lacksRows() || !tx.Has(feature.ItemRows) {
+	if x.Progress == nil || x.PartOfList || len(x.Others) > 0 || !lacksRows() {
 		return
 	}
 	for repair := x; lacksRows(); {

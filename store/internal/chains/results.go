@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -27,11 +26,6 @@ import (
 // of x as keyed by member or item.
 func keepLatestResults(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord) {
 	last := facts.LastAttempt(slot)
-	if !tx.Has(feature.Values) {
-		// Servers of older releases preserve all results as an unknown protobuf field, and every server must store the
-		// same record.
-		return
-	}
 	for _, a := range slot.Attempts {
 		if results := a.Result.GetResults(); a != last && len(results) > 0 {
 			a.Result = values.WithResults(a.Result, nil)
@@ -72,7 +66,7 @@ func trimSlot(tx *txn.Tx, p *orrerypb.Progress, slot *orrerypb.SlotRecord, final
 	// children, and then the beginning of the last attempt's output.
 	surplus := func() int { return proto.Size(slot) - proto.Size(slot.Item) - results - txn.MaxSlotsBytes/int(p.Slots) }
 	for _, a := range slot.Attempts {
-		if len(a.Result.GetExcerpt()) > 0 && tx.Has(feature.Excerpts) && surplus() > 0 {
+		if len(a.Result.GetExcerpt()) > 0 && surplus() > 0 {
 			a.Result = withoutExcerpt(a.Result)
 		}
 	}
@@ -123,12 +117,10 @@ func SealedResults(x *orrerypb.ExecutionRecord, leftOut []string) map[string][]b
 
 // noteCutResults adds the names of results to x.Partial, after [trimSlot] has dropped their values for lack of room.
 func noteCutResults(tx *txn.Tx, x *txn.Execution, results map[string]string) {
-	if tx.Has(feature.CurrentValues) {
-		names := newNameSet(tx, x.ExecutionRecord)
-		names.add(slices.Values(x.Partial))
-		names.add(maps.Keys(results))
-		x.Partial = names.sorted()
-	}
+	names := newNameSet(tx, x.ExecutionRecord)
+	names.add(slices.Values(x.Partial))
+	names.add(maps.Keys(results))
+	x.Partial = names.sorted()
 }
 
 // MarkPartial records in x, a repair that is marked as done, which of the results that it takes over from old are
@@ -184,9 +176,6 @@ type nameSet struct {
 // newNameSet returns an empty set for the results of x.
 func newNameSet(tx *txn.Tx, x *orrerypb.ExecutionRecord) *nameSet {
 	s := &nameSet{names: map[string]bool{}, taken: map[string]bool{}}
-	if !tx.Has(feature.TakenNames) {
-		return s
-	}
 	for _, uid := range load.ChildIDs(tx.KV, tx.Job(x.Uid).Name) {
 		for name, param := range tx.Job(uid).Def.Job.Params {
 			s.taken[name] = s.taken[name] || param.From == ""

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -66,7 +65,7 @@ func addEnd(tx *txn.Tx, tree *orrerypb.TreeRecord, x *txn.Execution, handed Hand
 	replaces := x.Repairs != 0 || facts.IsReopened(x.ExecutionRecord)
 	// In a repaired tree, even a job's first execution can find an end under the job's name: a job that has since been
 	// deleted may have had the name.
-	if replaces || (tree.Repaired && tx.Has(feature.ItemRows)) {
+	if replaces || tree.Repaired {
 		dropEnds(tree, x.JobName)
 	}
 	if len(dependents) > 0 {
@@ -80,7 +79,7 @@ func addEnd(tx *txn.Tx, tree *orrerypb.TreeRecord, x *txn.Execution, handed Hand
 	if replaces {
 		propagateRepair(tx, tree, x)
 	}
-	if x.Outcome != uint32(execution.OutcomeSucceeded) && !x.Gone && tx.Has(feature.Values) {
+	if x.Outcome != uint32(execution.OutcomeSucceeded) && !x.Gone {
 		tree.Broken = append(tree.Broken, x.Id)
 	}
 	for _, uid := range dependents {
@@ -108,9 +107,7 @@ func dropEnds(tree *orrerypb.TreeRecord, name string) {
 // noteStarter adds the person who started x to the tree's starters. An approval further down the chain may have to come
 // from someone else, and by then x may have left the history.
 func noteStarter(tx *txn.Tx, tree *orrerypb.TreeRecord, x *txn.Execution) {
-	if tx.Has(feature.Approvals) {
-		tree.Starters = gate.AddPeople(tree.Starters, IdentityOf(x.Author))
-	}
+	tree.Starters = gate.AddPeople(tree.Starters, IdentityOf(x.Author))
 }
 
 // IdentityOf returns a copy of author with only the fields that tell one person from another. It returns nil if the
@@ -234,7 +231,7 @@ func inheritOwed(tx *txn.Tx, row *orrerypb.OutboxRow, last *txn.Execution) {
 	keepsTurn := false
 	for _, p := range row.Parents {
 		from := last.ExecutionRecord
-		if p.Execution != last.Id && tx.Has(feature.Work) {
+		if p.Execution != last.Id {
 			// After a restore, the id may belong to an execution of another tree.
 			if parent := tx.Execution(p.Execution); parent != nil && parent.Root == row.Root {
 				from = parent.ExecutionRecord

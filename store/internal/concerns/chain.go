@@ -58,7 +58,7 @@ func (in *inspection) checkStranded(uid uint64) {
 		return left > 0
 	})
 	// The failure in the chain may have no record of undone work. If it is owed, the stranded jobs have their own.
-	if link != nil && !link.Owed && (len(link.Parents) > 0 || !culprit.UndoneKnown) {
+	if link != nil && !link.Owed && len(link.Parents) > 0 {
 		addStranded(link, nil)
 	}
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
@@ -55,7 +54,7 @@ func (in *inspection) checkStuck(uid uint64) {
 		c := in.add(j, attention.Stuck, why.SinceNs, in.now.UnixNano())
 		c.Execution = x.Id
 		c.Stuck = why
-		c.Unreported = in.State.Has(feature.Stuck) && alerts.ShouldReportStuck(in.State, in.KV, j, x)
+		c.Unreported = alerts.ShouldReportStuck(in.State, in.KV, j, x)
 		return false
 	})
 }
@@ -85,7 +84,7 @@ func (in *inspection) whyHanging(j *orrerypb.JobState, x *orrerypb.ExecutionReco
 	}
 	run.Ran = in.age(why.SinceNs)
 	// Measure what the execution holds up: first later runs of its own job, then other users of its resources.
-	if !txn.OverlapAllows(j, def, defs.OverlapOf(def, true), index.LaneCurrent) {
+	if !txn.OverlapAllows(j, def, defs.OverlapOf(def), index.LaneCurrent) {
 		why.Skips = in.skipsSince(j, why.SinceNs)
 		run.Skips = why.Skips
 		run.Blocked = in.longestQueued(j)
@@ -94,9 +93,7 @@ func (in *inspection) whyHanging(j *orrerypb.JobState, x *orrerypb.ExecutionReco
 		}
 		why.Queue = run.Blocked > 0
 	}
-	if in.State.Has(feature.Piles) {
-		why.Beside, why.Fills = in.pileBeside(x)
-	}
+	why.Beside, why.Fills = in.pileBeside(x)
 	run.Beside = why.Beside
 	run.FillsSlots = why.Fills != ""
 	run.MayLast = def.Job.Timeout > 0 || def.Job.Deadline > 0 || execution.CauseKind(x.Cause) == execution.CauseBoot

@@ -20,7 +20,7 @@ import (
 // addUndoneWork adds one concern for all failed bookings of a job together, and one for each other record of undone
 // work that needs a person, up to perJob. The field More of the newest counts the records beyond that limit.
 func (in *inspection) addUndoneWork(j *orrerypb.JobState) {
-	all := in.undoneOf(j)
+	all := owed.AllUndone(in.KV, j)
 	isBooking := func(u *orrerypb.Undone) bool { return j.BookingsFailed > 0 && owed.IsFailedBooking(in.KV, j.Uid, u) }
 	if i := slices.IndexFunc(all, isBooking); i >= 0 {
 		in.addFailedBookings(j, all[i])
@@ -42,15 +42,6 @@ func (in *inspection) addUndoneWork(j *orrerypb.JobState) {
 			c.More = uint64(len(all) - listed)
 		}
 	}
-}
-
-// undoneOf returns a job's records of undone work, newest first. For a job whose state predates such records, they are
-// reconstructed from its history.
-func (in *inspection) undoneOf(j *orrerypb.JobState) []*orrerypb.Undone {
-	if j.UndoneKnown {
-		return owed.AllUndone(in.KV, j)
-	}
-	return owed.InferUndone(in.KV, j, func(id uint64) *orrerypb.ExecutionRecord { return load.Execution(in.KV, id) })
 }
 
 // needsNobody returns a predicate for the records of undone work that get no concern: an open execution is doing the

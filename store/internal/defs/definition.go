@@ -66,21 +66,6 @@ func Decode(record *orrerypb.JobRecord, compat schedule.Compat) *Definition {
 	return def
 }
 
-// DecodeWithoutPings is like [Decode], for a state whose version does not support pings yet. In such a state, the
-// executor "elsewhere" is an ordinary plugin, so the job does not get the defaults of jobs that run outside the
-// cluster.
-func DecodeWithoutPings(record *orrerypb.JobRecord, compat schedule.Compat) *Definition {
-	def := Decode(record, compat)
-	if def.Job.Elsewhere() {
-		plain := wire.ToJob(record.Job)
-		def.Job.StartDeadline = plain.StartDeadline
-		def.Job.Deadline = plain.Deadline
-		def.Job.Misfire = plain.Misfire
-		def.elsewhere = false
-	}
-	return def
-}
-
 // WithSettings returns a definition whose schedule is parsed with the time zone and calendars of c. The result is d
 // itself if d was already parsed with those settings, and otherwise a copy.
 func WithSettings(d *Definition, c job.ClusterConfig) *Definition {
@@ -122,11 +107,10 @@ func IsDkronCompatible(d *Definition) bool {
 	return d != nil && cmp.Or(d.Job.Compat, d.Compat) == schedule.CompatDkron
 }
 
-// OverlapOf returns the overlap policy that applies to a job. hasJobEnds says whether the state has feature.JobEnds.
-// With that feature, an ephemeral job, which ends with its first success, skips overlapping runs instead of allowing
-// them.
-func OverlapOf(def *Definition, hasJobEnds bool) job.Overlap {
-	if hasJobEnds && def.Record.Job.Ephemeral && def.Job.Overlap == job.OverlapAllow {
+// OverlapOf returns the overlap policy that applies to a job. An ephemeral job, which ends with its first success, skips
+// overlapping runs instead of allowing them.
+func OverlapOf(def *Definition) job.Overlap {
+	if def.Record.Job.Ephemeral && def.Job.Overlap == job.OverlapAllow {
 		return job.OverlapSkip
 	}
 	return def.Job.Overlap

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -25,12 +23,6 @@ import (
 // decides any due time.
 func (c *Catalog) Timeline(def *Definition, j *orrerypb.JobState) (s *schedule.Schedule, head time.Time) {
 	head = wire.Time(facts.NextDue(j))
-	if finishing := FinishingMonth(c, def, j); finishing != def {
-		def = finishing
-		if !head.IsZero() {
-			head = def.Schedule.Next(head.Add(-1))
-		}
-	}
 	s = def.Schedule.Reaching(head)
 	if s == nil || len(def.calendars) == 0 || !facts.IsEnabled(j) {
 		return s, head
@@ -105,33 +97,4 @@ func (c *Catalog) calendarsBefore(def *Definition, at int64) *schedule.Calendars
 		}
 	}
 	return schedule.MergeCalendars(sets...)
-}
-
-// FinishingMonth keeps a monthly job from running twice in the month of an upgrade from release 1.0.0 to 1.1.0.
-//
-// Release 1.1.0 changed how W counts working days in some jobs, but left each job's stored next due time alone. Such a
-// job could run on its old date, and again on its new date. So if the job's next or last due time exists only under the
-// rules of 1.0.0, FinishingMonth returns a definition that keeps those rules until the end of that month. In all other
-// cases it returns def.
-func FinishingMonth(c *Catalog, def *Definition, j *orrerypb.JobState) *Definition {
-	if !def.Record.DatesMoved || def.Schedule == nil {
-		return def
-	}
-	config := OrEmpty(c).config(def.Calendars)
-	config.Zone = def.Zone
-	config.Compat = def.Compat
-	for _, due := range []time.Time{wire.Time(facts.NextDue(j)), wire.Time(j.LastDecidedNs)} {
-		if due.IsZero() || schedule.IsDueTime(def.Schedule, due) {
-			continue
-		}
-		until := schedule.MonthAfter(schedule.DateOf(due, def.Schedule.Zone()), 1)
-		record := proto.CloneOf(def.Record)
-		record.Job.FormerRules = uint32(schedule.Rules6)
-		record.Job.FormerUntil = int32(until)
-		finishing := Define(record, config)
-		if schedule.IsDueTime(finishing.Schedule, due) {
-			return finishing
-		}
-	}
-	return def
 }

@@ -3,7 +3,6 @@ package dues
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -29,14 +28,13 @@ func MayHaveClaim(tx *txn.Tx, j *txn.Job) bool {
 // hasClaim reports whether the job's latest handled due time is in the future because a run outside Orrery was reported
 // slightly early. It does not check that the job is still external: an edit since the report may have changed that.
 func hasClaim(tx *txn.Tx, j *txn.Job) bool {
-	return tx.Has(feature.Claims) && schedule.Claimed(j.LastDecidedNs, j.PingNs, tx.At)
+	return schedule.Claimed(j.LastDecidedNs, j.PingNs, tx.At)
 }
 
 // overtakeClaim lets a job handle a new due time that precedes one for which an external run was reported early. It
 // moves LastDecidedNs back to the present, and marks the executions of the early reports as Overtaken. Their due times
 // remain recorded as fired, so they do not fire again.
 func overtakeClaim(tx *txn.Tx, j *txn.Job) {
-	initFired(tx, j)
 	for _, x := range decidedAhead(tx, j) {
 		x.Overtaken = true
 		tx.SaveExecution(x)

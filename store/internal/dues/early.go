@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -23,7 +22,7 @@ const earlyKept = int64(24 * time.Hour)
 // is the next due time that the leader proposes, in Unix nanoseconds. Undecide acts, and returns true, only if next is
 // in the future and yet counts as decided. Due times that have fired stay fired. The caller saves the job.
 func Undecide(tx *txn.Tx, j *txn.Job, next int64) bool {
-	if !tx.Has(feature.SetClock) || next <= tx.At || next > j.LastDecidedNs {
+	if next <= tx.At || next > j.LastDecidedNs {
 		return false
 	}
 	if PrecedesClaim(tx, j, next) {
@@ -41,10 +40,6 @@ func Undecide(tx *txn.Tx, j *txn.Job, next int64) bool {
 // RecordEarlyRuns records the job's fired due times that are now in the future as early runs, marks their executions,
 // and emits an event. It returns false if there are no such due times, or they are already recorded.
 func RecordEarlyRuns(tx *txn.Tx, j *txn.Job) bool {
-	if !tx.Has(feature.FiredOnce) {
-		return false
-	}
-	initFired(tx, j)
 	tx.SaveJob(j)
 	passed, known := fired.Spans(j.Early).Split(tx.At)
 	_, ahead := fired.Spans(j.Fired).Split(tx.At)
@@ -109,9 +104,6 @@ func DismissEarly(tx *txn.Tx, now int64) {
 // unmarkWaiting clears Early in the open executions of a job that is about to forget its early runs. Otherwise [Unfire]
 // would take such an execution for one whose rerun was requested, and its due time would stay fired after a skip.
 func unmarkWaiting(tx *txn.Tx, j *txn.Job) {
-	if !tx.Has(feature.StaleStamps) {
-		return
-	}
 	for _, id := range load.OpenIDs(tx.KV, j.Uid) {
 		if x := tx.Execution(id); x.Early && !work.HasStarted(x.ExecutionRecord) && mayUnfireEarly(tx, j, x) {
 			x.Early = false
@@ -125,8 +117,7 @@ func unmarkWaiting(tx *txn.Tx, j *txn.Job) {
 // times do not fire a second time. early is keyed by job name. Names that the restored state lacks are ignored.
 func InheritEarlyRuns(tx *txn.Tx, early map[string]fired.Spans) {
 	for _, name := range slices.Sorted(maps.Keys(early)) {
-		if j := tx.JobNamed(name); j != nil && tx.Has(feature.FiredOnce) {
-			initFired(tx, j)
+		if j := tx.JobNamed(name); j != nil {
 			j.Fired = fired.Spans(j.Fired).With(tx.At, early[name]...)
 			j.Early = slices.Clone(early[name])
 			tx.SaveJob(j)

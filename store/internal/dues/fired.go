@@ -3,7 +3,6 @@ package dues
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -11,8 +10,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/fired"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
-	"github.com/orrery-scheduler/orrery/store/internal/pick"
-	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
@@ -20,10 +17,6 @@ import (
 // forgets early runs that are no longer recent. Call it before the job's last decided time advances, because the
 // initial set is inferred from that time. The caller saves the job.
 func BeginDecision(tx *txn.Tx, j *txn.Job) {
-	if !tx.Has(feature.FiredOnce) {
-		return
-	}
-	initFired(tx, j)
 	if !RecentlyEarly(j.JobState, tx.At) {
 		j.Early = nil
 	}
@@ -35,10 +28,8 @@ func TryFire(tx *txn.Tx, j *txn.Job, previous, due int64) bool {
 	if HasFired(j.JobState, due) {
 		return tx.Knob("fire-again") || tx.Knob("fire-without-check")
 	}
-	if tx.Has(feature.FiredOnce) {
-		addFired(tx, j, previous, due)
-	}
-	if tx.Has(feature.Steps) && facts.RanEarly(j.JobState, due) {
+	addFired(tx, j, previous, due)
+	if facts.RanEarly(j.JobState, due) {
 		// The early run for this due time was skipped. The due time fires now, so nobody needs to repeat that run.
 		j.Early = fired.Spans(j.Early).Without(tx.At, due, due)
 	}
@@ -74,7 +65,7 @@ func Unfire(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 // ahead, and has been skipped. Firing again is safe unless another execution may exist for that due time: a user has
 // asked to rerun the job's early executions, or a restore skips x, and the replaced cluster may have run it.
 func mayUnfireEarly(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
-	if !tx.Has(feature.Steps) || tx.Restoring || !facts.RanEarly(j.JobState, x.DueNs) {
+	if tx.Restoring || !facts.RanEarly(j.JobState, x.DueNs) {
 		return false
 	}
 	ids := append(load.OpenIDs(tx.KV, j.Uid), load.AllClosedIDs(tx.KV, j.Uid)...)
@@ -95,9 +86,9 @@ func mayUnfireEarly(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 func addFired(tx *txn.Tx, j *txn.Job, previous, due int64) {
 	point, written := fired.NewSpan(due, due, 0), lastRescheduled(tx, j)
 	// A ping can claim a future due time. A span may then begin after an edit and still stem from the old schedule.
-	claimed := due > tx.At && tx.Has(feature.ExactSpans)
+	claimed := due > tx.At
 	for i, s := range slices.Backward(j.Fired) {
-		since := pick.If(tx.Has(feature.ExactSpans), s.FromNs, previous)
+		since := s.FromNs
 		sameVersion := (written < since || written > due) && !claimed
 		if s.ToNs == previous && s.StepNs != everyTime && (due-previous == s.StepNs || sameVersion) {
 			j.Fired[i] = fired.Join(s, point)
@@ -111,9 +102,6 @@ func addFired(tx *txn.Tx, j *txn.Job, previous, due int64) {
 // of its calendars.
 func lastRescheduled(tx *txn.Tx, j *txn.Job) int64 {
 	at := j.Def.Record.UpdatedNs
-	if !tx.Has(feature.CalendarSpans) {
-		return at
-	}
 	for _, name := range j.Def.Job.Days.Calendars() {
 		at = max(at, defs.Current(tx.State.Catalog, defs.RefOf(wire.KindCalendar, name)).GetUpdatedNs())
 	}
@@ -122,25 +110,3 @@ func lastRescheduled(tx *txn.Tx, j *txn.Job) int64 {
 
 // everyTime is a step of one nanosecond. A span with this step contains every instant between its ends.
 const everyTime = 1
-
-// initFired builds the fired set of a job that has none yet. Versions before [feature.FiredOnce] did not record what
-// fired, so every instant up to the job's last decided time counts as fired, except for the skips that are still in
-// the history.
-func initFired(tx *txn.Tx, j *txn.Job) {
-	if j.FiredKnown {
-		return
-	}
-	j.FiredKnown = true
-	if j.LastDecidedNs == 0 {
-		return
-	}
-	// The single due time of a one-off schedule can be earlier than the creation of the job.
-	first := min(j.Def.Record.CreatedNs, j.LastDecidedNs)
-	all := fired.Spans{fired.NewSpan(first, j.LastDecidedNs, everyTime)}
-	for _, id := range records.AllIDs(tx.KV, records.Skips.Of(j.Uid)) {
-		if x := tx.Execution(id); work.IsForDueTime(x.ExecutionRecord) && !x.Early && !work.HasStarted(x.ExecutionRecord) {
-			all = all.Without(tx.At, x.DueNs, max(x.DueNs, x.SkippedToNs))
-		}
-	}
-	j.Fired = all
-}

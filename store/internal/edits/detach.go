@@ -9,7 +9,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -29,7 +28,6 @@ import (
 )
 
 var detachCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Detach]{
-	Since: feature.Detach,
 	Permit: func(tx *txn.Tx, command *orrerypb.Detach) error {
 		return tx.CheckRoleOnJob(access.RoleWrite, command.Job)
 	},

@@ -7,7 +7,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -25,14 +24,15 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// checkPut runs the checks of a write that involve no other job: secrets, scope, due times and resources. j is the
-// stored job, or nil if the write creates the job.
+// checkPut runs the checks of a write that involve no other job: secrets, scope, due times, resources, and the keys
+// that a conversion has written. j is the stored job, or nil if the write creates the job.
 func checkPut(tx *txn.Tx, j *txn.Job, put *orrerypb.PutJob) *orrerypb.Answer {
 	return cmp.Or(
 		secrets.CheckAuthor(&tx.Context, put.Secrets),
 		checkScope(tx, put),
 		checkDueTimes(tx, j, put),
 		checkUses(tx, j, put.Job),
+		catalog.CheckWrittenKeys(tx, j, put.Job),
 	)
 }
 
@@ -70,13 +70,13 @@ func checkDueTimes(tx *txn.Tx, j *txn.Job, put *orrerypb.PutJob) *orrerypb.Answe
 	if refused := checkCalendars(tx, put.Job.GetDays(), facts.ScopeOfJob(put.Job)); refused != nil || j == nil {
 		return refused
 	}
-	if put.WhilePaused && !tx.Meta.Paused && tx.Has(feature.PausedEdits) {
+	if put.WhilePaused && !tx.Meta.Paused {
 		return apply.Outdated("job %q: the scheduler was resumed while the write was computed", j.Name)
 	}
 	if put.KeepsDue && put.NextNs == facts.NextDue(j.JobState) {
 		return nil // a pause holds the job's next due time, which stays undecided
 	}
-	if put.KeepsDue && put.NextNs == put.Settle.GetNextNs() && tx.Has(feature.PausedEdits) {
+	if put.KeepsDue && put.NextNs == put.Settle.GetNextNs() {
 		return starts.CheckDecision(j, put.Settle) // it skips the held due times up to a day that the edit closes
 	}
 	return starts.CheckSettle(tx, j, put.Settle, put.NextNs, 0)
@@ -150,7 +150,7 @@ func checkUUIDs(tx *txn.Tx, puts []*orrerypb.PutJob, deletes []*orrerypb.DeleteJ
 	}
 	for _, put := range puts {
 		uuid := job.Job{Executor: put.Job.GetExecutor(), ExecutorConfig: put.Job.GetExecutorConfig()}.UUIDHash()
-		if uuid == "" || !tx.State.Has(feature.Ungated) {
+		if uuid == "" {
 			continue
 		}
 		uid, has := records.FirstID(tx.KV, records.UUIDs.Of(uuid))

@@ -6,7 +6,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
@@ -17,13 +16,9 @@ import (
 )
 
 var writeJobsCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.WriteJobs]{
-	Since:    feature.Lists,
-	Fields:   newestInList(featureOfFields),
-	Texts:    newestInList(featureOfPutTexts),
-	PassedOn: newestInList(featureOfPassedOn),
-	Permit:   permitList,
-	Apply:    writeJobs,
-	NoAudit:  apply.WritesOwnRows,
+	Permit:  permitList,
+	Apply:   writeJobs,
+	NoAudit: apply.WritesOwnRows,
 })
 
 // writeJobs writes and deletes a list of jobs atomically. Only the final result must be valid, because some changes to

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -18,7 +17,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/history"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
-	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/owed"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -33,36 +31,27 @@ func addVersion(tx *txn.Tx, j *txn.Job, record *orrerypb.JobRecord, next int64) 
 	record.CreatedNs = tx.At
 	record.UpdatedNs = tx.At
 	record.Index = tx.Index
-	if tx.Has(feature.FormerVersions) {
-		record.Author = tx.Author
-	}
+	record.Author = tx.Author
 	former := j.Def
 	if former != nil {
 		record.Version = catalog.NextVersion(tx, j.Version, predatesRestore(tx, j))
 		record.CreatedNs = former.Record.CreatedNs
-		if tx.Has(feature.Steps) {
-			dues.Undecide(tx, j, next)
-		}
+		dues.Undecide(tx, j, next)
 	}
-	j.Def = tx.State.Define(tx.State.WithInferredRules(tx.KV, record))
+	j.Def = tx.State.Define(record)
 	j.Version = record.Version
 	record.TriggersSinceNs, record.FormerTriggers = catalog.TriggersSince(tx, j.Def, former)
-	// WithInferredRules may have copied the record, so the parsed definition needs both fields too.
-	j.Def.Record.TriggersSinceNs = record.TriggersSinceNs
-	j.Def.Record.FormerTriggers = record.FormerTriggers
 	j.Disabled = record.Job.Disabled
-	if tx.Has(feature.Scopes) {
-		if former != nil && j.Scope != j.Def.Job.Scope() {
-			leaveScope(tx, j)
-		}
-		j.Scope = j.Def.Job.Scope()
+	if former != nil && j.Scope != j.Def.Job.Scope() {
+		leaveScope(tx, j)
 	}
+	j.Scope = j.Def.Job.Scope()
 	catalog.SetNextDue(tx, j, next)
 	j.Over = j.Over && staysOver(former, j.Def)
 	if j.Disabled || j.Over {
 		j.NextNs = 0
 	}
-	if tx.Has(feature.SetClock) && j.LastDecidedNs-tx.At > int64(tx.State.Config().MisfireAfter) {
+	if j.LastDecidedNs-tx.At > int64(tx.State.Config().MisfireAfter) {
 		// The job's last decided due time lies in the future: the job was disabled when the cluster's time stepped
 		// back.
 		tx.WantHeads()
@@ -80,22 +69,14 @@ func addVersion(tx *txn.Tx, j *txn.Job, record *orrerypb.JobRecord, next int64) 
 }
 
 // derivedRecord returns the record for a version that the store derives from a job's current version, when the job is
-// enabled, disabled, renamed or detached. Nobody has resubmitted the definition, so the record keeps the secrets, admin
-// flag, legacy status and rules of the current version, and for approvals its last editor.
+// enabled, disabled, renamed or detached. Nobody has resubmitted the definition, so the record keeps the secrets and the
+// admin flag of the current version, and for approvals its last editor.
 func derivedRecord(tx *txn.Tx, j *txn.Job, disabled bool) *orrerypb.JobRecord {
-	// Start from the stored record: for a job of an older release, j.Def has a key rules that was inferred for display,
-	// and must not be stored.
-	stored := load.Definition(tx.KV, j.Uid, j.Version)
+	stored := j.Def.Record
 	record := &orrerypb.JobRecord{
 		Job:     facts.WithDisabled(stored.Job, disabled),
 		Secrets: stored.Secrets,
 		Admin:   stored.Admin,
-	}
-	if tx.Has(feature.Legacy) {
-		record.LegacyKnown, record.LegacyKept = true, tx.State.IsLegacy(tx.KV, stored)
-	}
-	if tx.Has(feature.Rules) {
-		record.Rules = uint32(tx.State.RulesOf(stored))
 	}
 	if stored.Job.Approval != nil {
 		record.Editor = cmp.Or(life.EditorOf(stored), &orrerypb.Author{})
@@ -106,7 +87,7 @@ func derivedRecord(tx *txn.Tx, j *txn.Job, disabled bool) *orrerypb.JobRecord {
 // keptEditor returns the editor of a job's current version if the next version needs approvals and runs the same, and
 // otherwise nil. Whoever wrote the command thus cannot approve it after a colleague has corrected the description.
 func keptEditor(tx *txn.Tx, j *txn.Job, next *orrerypb.Job) *orrerypb.Author {
-	if j.Def == nil || next.Approval == nil || !tx.Has(feature.Approvers) || !life.RunsTheSame(j.Def.Record.Job, next) {
+	if j.Def == nil || next.Approval == nil || !life.RunsTheSame(j.Def.Record.Job, next) {
 		return nil
 	}
 	return cmp.Or(life.EditorOf(j.Def.Record), &orrerypb.Author{})
@@ -140,7 +121,7 @@ func staysOver(former, next *defs.Definition) bool {
 // cover no job and never end.
 func leaveScope(tx *txn.Tx, j *txn.Job) {
 	history.DisownCut(tx, j.Cut)
-	if tx.Has(feature.Reach) && tx.State.Catalog.Scoped() {
+	if tx.State.Catalog.Scoped() {
 		j.Moved = j.Moved || tx.State.Catalog.Scope(j.Scope) != nil
 		catalog.EndFailurePause(tx, j)
 	}
@@ -177,11 +158,4 @@ func approvalWeakenings(former, next *orrerypb.ApprovalRule) (changes []string) 
 		changes = append(changes, "second_person removed")
 	}
 	return changes
-}
-
-// isLegacyFlagReliable reports whether the Legacy field of the job being written can be trusted. A legacy job's options
-// mean what they did before release 1.0.0. A member of such an old release may still accept a write, and sets neither
-// Legacy nor the author's Way. The status of its job is inferred when the job is read.
-func isLegacyFlagReliable(tx *txn.Tx) bool {
-	return tx.Has(feature.Legacy) && (tx.Author == nil || tx.Author.Way != "")
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -25,13 +24,9 @@ import (
 )
 
 var putJobCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.PutJob]{
-	Since:    feature.Basics,
-	Fields:   featureOfFields,
-	Texts:    featureOfPutTexts,
-	PassedOn: featureOfPassedOn,
-	Permit:   permitPut,
-	Apply:    putJob,
-	Audit:    auditPut,
+	Permit: permitPut,
+	Apply:  putJob,
+	Audit:  auditPut,
 })
 
 // putJob creates a job, or adds a version to an existing job, unless a check refuses the write.
@@ -76,10 +71,10 @@ func permitPut(tx *txn.Tx, put *orrerypb.PutJob) (err error) {
 }
 
 // addedNeeds returns the entries of a definition's needs and wait_for that the stored version of the job lacks. All
-// entries count as added if the job moves to another scope, or if the state lacks [feature.KeptNeeds].
+// entries count as added if the job moves to another scope.
 func addedNeeds(tx *txn.Tx, job *orrerypb.Job) []*orrerypb.Need {
 	stored := tx.StoredJob(job.GetName())
-	if !tx.Has(feature.KeptNeeds) || facts.ScopeOfJob(stored) != facts.ScopeOfJob(job) {
+	if facts.ScopeOfJob(stored) != facts.ScopeOfJob(job) {
 		stored = nil
 	}
 	return slices.Concat(
@@ -112,14 +107,13 @@ func applyPut(tx *txn.Tx, command *orrerypb.PutJob) *txn.Job {
 	auditWeakenedApproval(tx, j, command.Job)
 	tx.NoteMove("", j.Scope, facts.ScopeOfJob(command.Job))
 	addVersion(tx, j, &orrerypb.JobRecord{
-		Job:         command.Job,
-		Secrets:     command.Secrets,
-		Admin:       tx.Has(feature.Secrets) && tx.Author.GetAdmin(),
-		LegacyKnown: isLegacyFlagReliable(tx),
-		Rules:       catalog.CurrentRules(tx),
-		Editor:      keptEditor(tx, j, command.Job),
+		Job:     command.Job,
+		Secrets: command.Secrets,
+		Admin:   tx.Author.GetAdmin(),
+		Editor:  keptEditor(tx, j, command.Job),
 	}, command.NextNs)
 	emitNewVersion(tx, j, event.JobPut)
+	catalog.EndUpgradeNote(tx, j.Name) // whoever edits a job has dealt with its note
 	// The new version may keep less history, or let waiting executions start.
 	history.Trim(tx, j)
 	life.FollowEdit(tx, j)
@@ -137,13 +131,7 @@ func applyPut(tx *txn.Tx, command *orrerypb.PutJob) *txn.Job {
 func NewJob(tx *txn.Tx, name string) *txn.Job {
 	tx.Meta.LastUid++
 	j := &txn.Job{JobState: &orrerypb.JobState{Uid: tx.Meta.LastUid, Name: name}}
-	if tx.Has(feature.ClearHistory) {
-		j.CountsSinceNs = tx.At
-	}
-	if tx.Has(feature.KeptByAge) {
-		j.Cut = new(orrerypb.HistoryCut)
-	}
-	j.SkipsApart = tx.Has(feature.SkipsApart)
+	j.CountsSinceNs = tx.At
 	tx.Jobs[j.Uid] = j
 	tx.KV.Put(records.Names.Key(name), records.Number(j.Uid))
 	return j
@@ -152,7 +140,7 @@ func NewJob(tx *txn.Tx, name string) *txn.Job {
 // importTally gives a new job the counts of successes and errors that it had in Dkron or in another cluster. t may be
 // nil. Existing jobs keep their own counts, so an export can be imported twice, even after its jobs have run.
 func importTally(tx *txn.Tx, j *txn.Job, t *orrerypb.Tally) {
-	if t == nil || !tx.Has(feature.Tally) {
+	if t == nil {
 		return
 	}
 	j.SuccessCount = t.Successes
@@ -175,7 +163,6 @@ func latestOutcome(t *orrerypb.Tally) execution.Outcome {
 }
 
 var setEnabledCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.SetEnabled]{
-	Since: feature.Basics,
 	Permit: func(tx *txn.Tx, command *orrerypb.SetEnabled) error {
 		return tx.CheckRoleOnJob(access.RoleWrite, command.Name)
 	},
@@ -219,7 +206,6 @@ func setEnabled(tx *txn.Tx, command *orrerypb.SetEnabled) *orrerypb.Answer {
 }
 
 var deleteJobCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.DeleteJob]{
-	Since: feature.Basics,
 	Permit: func(tx *txn.Tx, command *orrerypb.DeleteJob) error {
 		return tx.CheckRoleOnJob(access.RoleWrite, command.Name)
 	},

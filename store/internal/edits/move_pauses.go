@@ -3,7 +3,6 @@ package edits
 import (
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/pause"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -17,7 +16,7 @@ import (
 // about to enter. In the former scope they would cover no job. The author of the job's move has the role write in both
 // scopes. Any other pause is the decision of its scope, and stays there.
 func moveOwnPauses(tx *txn.Tx, j *txn.Job, scope string) {
-	if j.Scope == "" || j.Scope == scope || !tx.Has(feature.MovedPauses) {
+	if j.Scope == "" || j.Scope == scope {
 		return
 	}
 	for _, current := range pausesOf(tx, j) {
@@ -28,7 +27,7 @@ func moveOwnPauses(tx *txn.Tx, j *txn.Job, scope string) {
 		}
 		named := proto.CloneOf(current.Named)
 		named.Pause.Scope = scope
-		written := catalog.PutVersion(tx, named, current, nil, current.Rules)
+		written := catalog.PutVersion(tx, named, current, nil)
 		tx.AuditLog().Add(&orrerypb.AuditRecord{
 			Action:  action.PutPause,
 			About:   named.Name,

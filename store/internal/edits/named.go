@@ -9,10 +9,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
-	"github.com/orrery-scheduler/orrery/internal/pause"
-	"github.com/orrery-scheduler/orrery/internal/receiver"
-	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -32,26 +28,6 @@ import (
 // pages afterwards, and proposes their new due times with MoveDue.
 
 var writeNamedCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.WriteNamed]{
-	Since: feature.Named,
-	Fields: func(command *orrerypb.WriteNamed) feature.Feature {
-		switch named := command.GetNamed(); {
-		case slices.ContainsFunc(named.GetTeam().GetNotify(), receiver.IsNew):
-			return feature.Incidents
-		case slices.ContainsFunc(named.GetTeam().GetNotify(), receiver.IsWebhook):
-			return feature.Receivers
-		case auth.AdmitsPrograms(named.GetTeam()):
-			return feature.Pipelines
-		case len(named.GetTeam().GetQuotas()) > 0, named.GetKind() == wire.KindResource && named.GetScope() != "":
-			return feature.Quotas
-		}
-		return 0
-	},
-	PassedOn: func(command *orrerypb.WriteNamed) feature.Feature {
-		if command.GetNamed().GetPause().GetHolds() != 0 {
-			return feature.Rules
-		}
-		return 0
-	},
 	Permit: permitNamed,
 	Apply:  writeNamed,
 	Audit: func(_ *txn.Tx, command *orrerypb.WriteNamed, answer *orrerypb.Answer) *orrerypb.AuditRecord {
@@ -91,7 +67,7 @@ func writeNamed(tx *txn.Tx, command *orrerypb.WriteNamed) *orrerypb.Answer {
 		return catalog.DeleteNamed(tx, former, execution.ReasonNone)
 	case command.Resume:
 		resumed := catalog.WithResumption(former.Named, tx.At, command.Named.Pause.GetMissed())
-		return catalog.PutVersion(tx, resumed, former, nil, former.Rules)
+		return catalog.PutVersion(tx, resumed, former, nil)
 	case former == nil && len(defs.Refs(tx.State.Catalog, kind)) >= limits.MaxNamed[kind]:
 		return apply.Refuse(check.Conflict, "%s %q: the cluster has %d, which is the most it keeps; remove one first",
 			kind, name, limits.MaxNamed[kind])
@@ -110,7 +86,7 @@ func writeNamed(tx *txn.Tx, command *orrerypb.WriteNamed) *orrerypb.Answer {
 	// before and after the edit. Any other edit puts the pause back in force.
 	was := former.GetNamed().GetPause()
 	named := catalog.WithResumption(command.Named, was.GetResumedNs(), was.GetResumedMissed())
-	if proto.Equal(named, former.GetNamed()) || proto.Equal(named, asWritten(former)) {
+	if proto.Equal(named, former.GetNamed()) {
 		return &orrerypb.Answer{Version: former.Version}
 	}
 	if was.GetSchedule() == "" || named.Pause.GetSchedule() == "" {
@@ -240,41 +216,4 @@ func reloadCatalog(tx *txn.Tx) {
 		tx.Meta.MembersRevision = tx.Meta.Revision
 		tx.State.Catalog = defs.LoadCatalog(tx.KV, tx.Meta)
 	}
-}
-
-// MigrateRules runs when the state gains [feature.Rules]. It records former, the state's version before the raise, as
-// the rules of each stored calendar and pause, so that the definitions keep their meaning. In release 1.0.0 a pause of
-// jobs held only due times and no executions, so such a pause gets an explicit [pause.HoldsDue].
-func MigrateRules(tx *txn.Tx, former uint32) {
-	tx.Meta.SkippedSeven = !feature.Has(former, feature.Legacy)
-	migrated := false
-	for _, ref := range defs.Refs(tx.State.Catalog, "") {
-		for _, v := range defs.VersionsOf(tx.State.Catalog, ref) {
-			if v.Rules != 0 || !catalog.HasRules(v.Named) {
-				continue
-			}
-			record := proto.CloneOf(v.NamedRecord)
-			record.Rules = former
-			p := record.Named.Pause
-			if !feature.Has(former, feature.Holds) && p != nil && len(p.Members) == 0 && p.Holds == 0 {
-				p.Holds = uint32(pause.HoldsDue)
-			}
-			tx.KV.Put(records.Named.Key(ref, v.Version), records.Encode(record))
-			migrated = true
-		}
-	}
-	if migrated {
-		reloadCatalog(tx)
-	}
-}
-
-// asWritten returns a stored definition as its user wrote it, without the Holds that [MigrateRules] adds to a pause of
-// release 1.0.0. Writing the original file again then counts as no change. record may be nil.
-func asWritten(record *orrerypb.NamedRecord) *orrerypb.Named {
-	if record.GetRules() != uint32(schedule.Rules6) || record.Named.Pause == nil {
-		return record.GetNamed()
-	}
-	named := proto.CloneOf(record.Named)
-	named.Pause.Holds = 0
-	return named
 }

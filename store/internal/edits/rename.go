@@ -8,7 +8,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
@@ -39,7 +38,6 @@ import (
 const FormerNamesKept = 8
 
 var renameJobCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.RenameJob]{
-	Since: feature.Rename,
 	Permit: func(tx *txn.Tx, command *orrerypb.RenameJob) error {
 		return tx.CheckRoleOnJob(access.RoleWrite, command.Job)
 	},
@@ -148,7 +146,7 @@ func checkRename(tx *txn.Tx, j *txn.Job, command *orrerypb.RenameJob) *orrerypb.
 		_, isParam := child.Def.Job.Params[first]
 		shadows := job.ShadowsEach(child.Def.Job, j.Name, command.To) ||
 			(isParam && owed.FollowsItemsOf(tx, child, j, j.Name))
-		if tx.Has(feature.CurrentValues) && shadows {
+		if shadows {
 			return apply.Refuse(check.Conflict,
 				"job %q: each.%s would confuse %q with a parameter; choose another name, or rename that parameter first",
 				child.Name, child.Def.Job.Each.Name, command.To)
@@ -223,7 +221,7 @@ func renameParent(definition *orrerypb.Job, parsed job.Job, from, to string) {
 func renameInRuns(tx *txn.Tx, j *txn.Job, from string) {
 	for _, id := range slices.Concat(load.OpenIDs(tx.KV, j.Uid), load.AllClosedIDs(tx.KV, j.Uid)) {
 		x := tx.Execution(id)
-		isLeft := tx.Has(feature.LeftNames) && x.Closed() && x.Scope != j.Scope
+		isLeft := x.Closed() && x.Scope != j.Scope
 		if !isLeft && mayWrite(tx, x.Scope) {
 			x.JobName = j.Name
 			tx.SaveExecution(x)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/pause"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -88,9 +87,6 @@ func pausesOf(tx *txn.Tx, j *txn.Job) (all []*orrerypb.NamedRecord) {
 // "missed" policy applies once that due time is decided.
 func mayStillDecide(tx *txn.Tx, named *orrerypb.Named, j *txn.Job) bool {
 	p, due := named.Pause, facts.NextDue(j.JobState)
-	if !tx.Has(feature.Rechecks) {
-		return facts.IsDue(due, tx.At) && j.PausedBy == named.Name
-	}
 	return due != 0 && !hasEndedBy(p, due)
 }
 
@@ -132,7 +128,7 @@ func renameInPause(tx *txn.Tx, current *orrerypb.NamedRecord, j *txn.Job, to str
 	if current.Author == nil { // pause_after began this pause, so the new version has no author either
 		tx.Author = nil
 	}
-	written := catalog.PutVersion(tx, named, current, nil, current.Rules)
+	written := catalog.PutVersion(tx, named, current, nil)
 	tx.Author = author
 	tx.AuditLog().Add(&orrerypb.AuditRecord{
 		Action:  action.PutPause,
@@ -179,9 +175,7 @@ func updateHold(tx *txn.Tx, former string, named *orrerypb.Named) {
 		return
 	}
 	holds.Holds[i].Pause, holds.Holds[i].Jobs = named.Name, named.Pause.Jobs
-	if tx.Has(feature.MovedPauses) {
-		holds.Holds[i].Scope = named.Pause.Scope
-	}
+	holds.Holds[i].Scope = named.Pause.Scope
 	slices.SortFunc(holds.Holds, func(a, b *orrerypb.Hold) int { return strings.Compare(a.Pause, b.Pause) })
 	tx.KV.Put(records.InForce.Key(), records.Encode(holds))
 }

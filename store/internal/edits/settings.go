@@ -5,7 +5,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -17,19 +16,6 @@ import (
 )
 
 var setClusterConfigCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.SetClusterConfig]{
-	Since: feature.Basics,
-	Fields: func(command *orrerypb.SetClusterConfig) feature.Feature {
-		if len(command.GetConfigured()) > 0 {
-			return feature.ServerSettings
-		}
-		if command.GetReplaces() != nil {
-			return feature.SettingsMatch
-		}
-		if command.GetConfig().GetCompat() != 0 {
-			return feature.Compat
-		}
-		return 0
-	},
 	AdminOnly: true,
 	Apply:     setClusterConfig,
 	NoAudit:   apply.WritesOwnRows, // the row needs the former values
@@ -49,9 +35,7 @@ func setClusterConfig(tx *txn.Tx, command *orrerypb.SetClusterConfig) *orrerypb.
 	}
 	tx.Emit(&orrerypb.Event{Kind: event.ConfigSet})
 	row := &orrerypb.AuditRecord{Action: action.SetConfig, Scope: tx.Scope}
-	if tx.Has(feature.AuditSettings) {
-		row.About = job.DescribeSettingChanges(current, wanted)
-	}
+	row.About = job.DescribeSettingChanges(current, wanted)
 	tx.Audit(row)
 	return apply.Changed()
 }
@@ -88,56 +72,33 @@ func replaceSettings(tx *txn.Tx, config *orrerypb.ClusterConfig) {
 	tx.Meta.Config = config
 	if dueTimesChange {
 		tx.WantHeads()
-		if tx.Has(feature.MoveDue) {
-			tx.Meta.ZoneSet = tx.Index
-		}
+		tx.Meta.ZoneSet = tx.Index
 		reloadCatalog(tx)
 	}
 }
 
 var setPausedCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.SetPaused]{
-	Since: feature.Basics,
-	Fields: func(command *orrerypb.SetPaused) feature.Feature {
-		if command.GetWrites() {
-			return feature.PauseWrites
-		}
-		return 0
-	},
 	Permit: func(tx *txn.Tx, _ *orrerypb.SetPaused) error {
 		return tx.CheckRole(access.RoleWrite, "", nil)
 	},
 	Apply: setPaused,
 	Audit: func(_ *txn.Tx, command *orrerypb.SetPaused, _ *orrerypb.Answer) *orrerypb.AuditRecord {
-		return &orrerypb.AuditRecord{Action: action.OfPause(command.Paused, command.Writes || command.ForWrites)}
+		return &orrerypb.AuditRecord{Action: action.OfPause(command.Paused, command.Writes)}
 	},
 })
 
 // setPaused begins or ends one of the two cluster-wide pauses. Pausing the schedule stops due times from firing.
 // Pausing writes stops the creation and editing of jobs; as in Dkron, jobs still run, and can be deleted, enabled and
 // disabled.
-//
-// The two pauses are independent, unless [MigratePause] has linked them. Ending either of two linked pauses ends both.
-// A request to pause only the schedule removes the link.
 func setPaused(tx *txn.Tx, command *orrerypb.SetPaused) *orrerypb.Answer {
-	m := tx.Meta
-	schedule := m.Paused
-	writes := m.WritesPaused
-	linked := m.OnePause
-	switch {
-	case linked && !command.Paused:
-		schedule = false
-		writes = false
-		linked = false
-	case command.Writes, command.ForWrites && tx.Has(feature.PauseWrites):
-		writes = command.Paused
-	default:
-		schedule, linked = command.Paused, false
+	schedule, writes := command.Paused, tx.Meta.WritesPaused
+	if command.Writes {
+		schedule, writes = tx.Meta.Paused, command.Paused
 	}
-	if schedule == m.Paused && writes == m.WritesPaused && linked == m.OnePause {
+	if schedule == tx.Meta.Paused && writes == tx.Meta.WritesPaused {
 		return apply.Unchanged()
 	}
 	setClusterPauses(tx, schedule, writes)
-	m.OnePause = linked
 	life.ReviewAllHolds(tx)
 	return apply.Changed()
 }
@@ -157,16 +118,6 @@ func setClusterPauses(tx *txn.Tx, schedule, writes bool) {
 	emit(tx.Meta.WritesPaused, writes, event.WritesPaused, event.WritesUnpaused)
 	tx.Meta.Paused = schedule
 	tx.Meta.WritesPaused = writes
-}
-
-// MigratePause runs when the state gains [feature.PauseWrites]. Until then, a single pause stopped both the schedule
-// and writes. If that pause is in force, both new pauses are set and linked, because an old client knows only one
-// request to end a pause.
-func MigratePause(tx *txn.Tx) {
-	if tx.Meta.Paused {
-		setClusterPauses(tx, true, true)
-		tx.Meta.OnePause = true
-	}
 }
 
 // WritesPausedText is the error text for a write of a job while writes are paused. Clients of Dkron match this text.

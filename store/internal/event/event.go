@@ -26,10 +26,6 @@ const (
 	// JobDisabled reports that a job was disabled.
 	JobDisabled = "job_disabled"
 
-	// WriteDropped reports a confirmed write of a job that is missing from the state, with the time of that write. Only
-	// servers that replay the write emit this event.
-	WriteDropped = "write_dropped"
-
 	// Acknowledged reports that a person has acknowledged a job's problems, has withdrawn the acknowledgement, or has
 	// dismissed undone work.
 	Acknowledged = "acknowledged"

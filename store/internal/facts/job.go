@@ -88,11 +88,3 @@ func NamesOfNeeds(needs []*orrerypb.Need) (names []string) {
 	}
 	return names
 }
-
-// PredatesRelease1 reports whether a job record, as a query returns it, is known to have been written before release
-// 1.0.0. Unlike the job's Legacy field, it is also true if the job's options mean the same in all releases. It returns
-// false for nil.
-func PredatesRelease1(record *orrerypb.JobRecord) bool {
-	return record.GetJob().GetLegacy() || record.GetLegacyKept() ||
-		(record.GetAuthor() != nil && record.Author.Way == "" && !record.LegacyKnown)
-}

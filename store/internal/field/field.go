@@ -65,7 +65,6 @@ var (
 	JobNeeds       = peek.FieldOf((*orrerypb.Job)(nil), "needs")
 	JobLabels      = peek.FieldOf((*orrerypb.Job)(nil), "labels")
 	JobPriority    = peek.FieldOf((*orrerypb.Job)(nil), "priority")
-	JobForDate     = peek.FieldOf((*orrerypb.Job)(nil), "for_date")
 )
 
 // Fields of ExecutionRecord.
@@ -112,5 +111,4 @@ var (
 	TreeTables       = peek.FieldOf((*orrerypb.TreeRecord)(nil), "tables")
 	BookingExecution = peek.FieldOf((*orrerypb.Booking)(nil), "execution")
 	BookingOutcome   = peek.FieldOf((*orrerypb.Booking)(nil), "outcome")
-	AuditAction      = peek.FieldOf((*orrerypb.AuditRecord)(nil), "action")
 )

@@ -7,7 +7,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/internal/access"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
@@ -58,7 +57,6 @@ func Verdict(q txn.Query, uid uint64, now time.Time) *orrerypb.CheckFinish {
 
 // CheckFinishCommand declares the command CheckFinish, with which the leader stores a [Verdict].
 var CheckFinishCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.CheckFinish]{
-	Since:     feature.Dates,
 	AdminOnly: true,
 	Apply:     checkFinish,
 	NoAudit:   apply.Internal,

@@ -3,7 +3,6 @@ package history
 import (
 	"github.com/orrery-scheduler/orrery/internal/codec"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -43,7 +42,7 @@ func ArchiveDismissal(tx *txn.Tx, j *txn.Job, execution uint64, date int32) {
 // archivesAccepted reports whether a job's accepted work gets rows. They also wait for an archive that a restore has left
 // off, because no copy of the history would add them later.
 func archivesAccepted(tx *txn.Tx, j *txn.Job) bool {
-	if a := tx.Meta.Archive; (a.GetLocation() == nil && !a.GetUndecided()) || tx.Restoring || !tx.Has(feature.RestoredWork) {
+	if a := tx.Meta.Archive; (a.GetLocation() == nil && !a.GetUndecided()) || tx.Restoring {
 		return false
 	}
 	return j.Def != nil && j.Def.Job.History != job.NoHistory

@@ -5,7 +5,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/codec"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gap"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/archive"
@@ -24,10 +23,9 @@ func Archive(tx *txn.Tx, x *txn.Execution) {
 		x.ArchiveRow = tx.FormerRow(x.ExecutionRecord)
 	case outbox.IsOn() && !hasNoHistory(tx, x):
 		x.ArchiveRow = outbox.AddExecution(ArchivedOf(x))
-		if endsAcceptedWork(x) && tx.Has(feature.RestoredWork) {
+		if endsAcceptedWork(x) {
 			tx.Meta.Archive.Prompt = max(tx.Meta.Archive.Prompt, x.ArchiveRow)
 		}
-	case !tx.Has(feature.ArchiveGaps):
 	case outbox.IsOn():
 		x.ArchiveRow = outbox.AddGap(gap.OfExecution(gap.NoHistory, x.ExecutionRecord))
 	default:

@@ -7,7 +7,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
@@ -53,17 +52,13 @@ func BrokenIn(tx *txn.Tx, tree *orrerypb.TreeRecord) (broken []*txn.Execution) {
 // Whether or not x was broken, ForgetBroken drops all the reduced copies if x was the last execution of the tree that a
 // user could retry: see [PruneForgotten].
 func ForgetBroken(tx *txn.Tx, x *txn.Execution) {
-	if !tx.Has(feature.Values) {
-		return
-	}
 	tree := load.Tree(tx.KV, x.Root)
 	isBroken := slices.Contains(tree.GetBroken(), x.Id)
 	if !isBroken && len(tree.GetForgotten()) == 0 {
 		return
 	}
 	tree.Broken = slices.DeleteFunc(tree.Broken, func(id uint64) bool { return id == x.Id })
-	if isBroken && x.RepairedBy == 0 && len(x.Parents) > 0 &&
-		tx.Has(feature.CurrentValues) && !tx.Knob("tree-forgets-failures") {
+	if isBroken && x.RepairedBy == 0 && len(x.Parents) > 0 && !tx.Knob("tree-forgets-failures") {
 		tree.Forgotten = append(tree.Forgotten, reducedCopy(tree, x.ExecutionRecord))
 	}
 	PruneForgotten(tx, tree, x.Id)

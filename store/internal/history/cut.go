@@ -1,15 +1,9 @@
 package history
 
 import (
-	"slices"
-
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
-	"github.com/orrery-scheduler/orrery/store/internal/kv"
-	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
@@ -37,13 +31,8 @@ func notable(x *txn.Execution) bool { return IsNotable(x.Outcome, x.Missed, x.Ca
 //
 // If j is deleted or is no longer in x's scope, Meta.UnownedCut is raised too. advanceCuts saves j.
 func advanceCuts(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
-	if !tx.Has(feature.KeptByAge) || tx.State.NoHistory {
+	if tx.State.NoHistory {
 		return
-	}
-	if j.Cut == nil {
-		j.Cut = PresumedCut(tx.KV, j.JobState, j.Def, func(id uint64) *orrerypb.ExecutionRecord {
-			return tx.Execution(id).ExecutionRecord
-		})
 	}
 	cut := new(orrerypb.HistoryCut)
 	switch {
@@ -64,7 +53,7 @@ func advanceCuts(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 // DisownCut merges the cut of a job into Meta.UnownedCut, when the job is deleted or leaves its scope. A list of the
 // executions in the job's former scope can then still warn that executions are missing. A nil cut is ignored.
 func DisownCut(tx *txn.Tx, cut *orrerypb.HistoryCut) {
-	if cut != nil && tx.Has(feature.ArchiveGaps) {
+	if cut != nil {
 		tx.Meta.UnownedCut = LaterCut(tx.Meta.UnownedCut, cut)
 	}
 }
@@ -79,65 +68,7 @@ func LaterCut(a, b *orrerypb.HistoryCut) *orrerypb.HistoryCut {
 	}
 }
 
-// cutAt returns a cut with the same time for all kinds of executions.
-func cutAt(ns int64) *orrerypb.HistoryCut {
-	return &orrerypb.HistoryCut{NotableNs: ns, RunsNs: ns, SkipsNs: ns}
-}
-
 // endOfCut returns the creation time from which a history is complete for all kinds of executions, or 0 for a nil cut.
 func endOfCut(cut *orrerypb.HistoryCut) int64 {
 	return max(cut.GetNotableNs(), cut.GetRunsNs(), cut.GetSkipsNs())
-}
-
-// PresumedCut estimates the cut of a job that was stored before version 7 of the state, when cuts were not recorded. If
-// the job's counters show more runs than its history holds, some runs were dropped, and the history is assumed to be
-// complete from the oldest remaining run on. Skips are treated in the same way.
-//
-// The function record loads an execution by id. def may be nil. The result is never nil.
-func PresumedCut(
-	t *kv.Tx, j *orrerypb.JobState, def *defs.Definition, record func(id uint64) *orrerypb.ExecutionRecord,
-) *orrerypb.HistoryCut {
-	cut := new(orrerypb.HistoryCut)
-	if def != nil && j.CountsSinceNs > def.Record.CreatedNs { // a user has cleared the history
-		cut = cutAt(j.CountsSinceNs)
-	}
-	if j.SuccessCount+j.ErrorCount > j.Kept-j.SkipsKept {
-		cut.RunsNs = max(j.LastSuccessNs, j.LastErrorNs)
-		// The latest failure is kept longer than the runs around it, so its creation time does not show where the
-		// complete history begins.
-		runs := slices.DeleteFunc(records.AllIDs(t, records.Runs.Of(j.Uid)), func(id uint64) bool {
-			return id == j.LastFailure
-		})
-		if len(runs) > 0 {
-			cut.RunsNs = record(runs[0]).CreatedNs
-		}
-		cut.NotableNs = cut.RunsNs
-	}
-	skips, since := uint64(0), j.LastSkipNs
-	for _, id := range records.AllIDs(t, records.Skips.Of(j.Uid)) {
-		x := record(id)
-		skips, since = skips+x.Skips, min(since, x.CreatedNs)
-	}
-	if j.SkipCount > skips {
-		cut.SkipsNs = since
-	}
-	return cut
-}
-
-// PresumedClusterCut infers the cluster's cut for a state from before version 7. It returns nil if the state still has
-// every execution that was ever created. Otherwise nothing tells which executions are missing, so the cut is the time
-// of the latest command.
-func PresumedClusterCut(s *txn.State) *orrerypb.HistoryCut {
-	if s.Meta.LastExecution == uint64(s.KV.Count(records.Executions.Prefix)) {
-		return nil
-	}
-	return cutAt(s.Meta.LastAtNs)
-}
-
-// MigrateCut initializes the cluster's cuts when the state is raised to [feature.KeptByAge].
-func MigrateCut(tx *txn.Tx) {
-	tx.Flush() // PresumedClusterCut counts the stored records
-	if !tx.State.NoHistory {
-		tx.Meta.Cut, tx.Meta.UnownedCut = PresumedClusterCut(tx.State), PresumedClusterCut(tx.State)
-	}
 }

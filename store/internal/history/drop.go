@@ -1,7 +1,6 @@
 package history
 
 import (
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/peek"
@@ -51,7 +50,7 @@ func remove(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 // succeeded, failed or was lost. [stats.IsOutdated] needs them: cancelled runs can push a success out of the history,
 // while an older lost run stays and is reopened later.
 func rememberDroppedRun(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
-	if tx.Has(feature.Resume) && stats.HasVerdict(x) && x.Id > j.DroppedRun {
+	if stats.HasVerdict(x) && x.Id > j.DroppedRun {
 		j.DroppedRun = x.Id
 		j.DroppedOutcome = x.Outcome
 		tx.SaveJob(j)
@@ -74,9 +73,6 @@ func DropVersionIfUnused(tx *txn.Tx, j *txn.Job, version uint64) {
 // preserveValues copies the effective parameter values into each closed execution of a job version that is about to be
 // deleted. Without the definition, nobody could tell which defaults these executions ran with.
 func preserveValues(tx *txn.Tx, j *txn.Job, version uint64) {
-	if !tx.Has(feature.KeptValues) {
-		return
-	}
 	def := tx.State.Definition(tx.KV, j.Uid, version)
 	if def == nil || len(def.Job.Params) == 0 {
 		return

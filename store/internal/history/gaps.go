@@ -11,7 +11,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/archive"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
-	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/peek"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -52,25 +51,6 @@ func gapsBeforeArchive(tx *txn.Tx) (gaps []*orrerypb.ArchiveGap) {
 	}
 	eachCutJob(tx, func(j *orrerypb.JobState) { gaps = archive.Collect(gaps, gapOfCut(gap.Before, j)) })
 	return gaps
-}
-
-// MigrateGaps records gaps for the executions that jobs with history: 0 have kept out of the archive so far. It runs
-// when the state is raised to [feature.ArchiveGaps].
-func MigrateGaps(tx *txn.Tx) {
-	if !tx.ArchiveOutbox().IsOn() {
-		return
-	}
-	var gaps []*orrerypb.ArchiveGap
-	eachCutJob(tx, func(j *orrerypb.JobState) {
-		if load.Definition(tx.KV, j.Uid, j.Version).GetJob().GetHistory() == job.NoHistory {
-			g := gapOfCut(gap.NoHistory, j)
-			g.ToNs = max(g.ToNs, j.LastErrorNs) // the latest failure is still kept, but was not archived either
-			gaps = archive.Collect(gaps, g)
-		}
-	})
-	for _, g := range gaps {
-		tx.ArchiveOutbox().AddGap(g)
-	}
 }
 
 // eachCutJob calls fn for each job that has lost some of its history. fn runs during a scan, and must not write to the

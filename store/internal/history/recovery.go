@@ -3,7 +3,6 @@ package history
 import (
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -18,10 +17,10 @@ import (
 
 // MarkRecovered sets the flag Recovered in the state, which says that log entries after the state's last entry may have
 // been lost. [FinishRecovery] later raises the id counters past any id that the lost entries may have issued.
-// MarkRecovered does nothing if the state never had an archive, or predates [feature.ArchiveGaps]. Setting the flag is
-// idempotent, so the servers' states stay equal even if one server sets the flag twice.
+// MarkRecovered does nothing if the state never had an archive. Setting the flag is idempotent, so the servers' states
+// stay equal even if one server sets the flag twice.
 func MarkRecovered(s *txn.State) {
-	if s.Meta.Archive == nil || !s.Has(feature.ArchiveGaps) {
+	if s.Meta.Archive == nil {
 		return
 	}
 	s.Meta = proto.CloneOf(s.Meta)

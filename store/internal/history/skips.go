@@ -2,7 +2,6 @@ package history
 
 import (
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/index"
@@ -51,31 +50,4 @@ func extendsSkip(last, x *orrerypb.ExecutionRecord) bool {
 	return x.DueNs > last.DueNs && x.Cause == last.Cause && execution.CauseKind(x.Cause) == execution.CauseScheduled &&
 		x.Reason == last.Reason && x.Blocker == last.Blocker && x.Pause == last.Pause &&
 		x.JobVersion == last.JobVersion && (!x.Owed || facts.SameWork(last, x))
-}
-
-// MigrateSkips converts a job's history from before version 3, which mixed skips with runs: it moves the skips to
-// their own index, counts them, and finds the latest failure. Call it before changing the history. Each job is
-// converted once, on first use, because converting all jobs in one log entry would take too long.
-func MigrateSkips(tx *txn.Tx, j *txn.Job) {
-	if j.SkipsApart || !tx.Has(feature.SkipsApart) {
-		return
-	}
-	j.SkipsApart = true
-	var latest uint64 // the log index at which the latest failure was closed
-	for _, id := range records.AllIDs(tx.KV, records.Runs.Of(j.Uid)) {
-		x := tx.Execution(id)
-		switch execution.Outcome(x.Outcome) {
-		case execution.OutcomeSkipped:
-			x.Skips = 1
-			tx.SaveExecution(x)
-			j.SkipCount++
-			j.LastSkipNs = max(j.LastSkipNs, x.ClosedNs)
-		case execution.OutcomeFailed, execution.OutcomeLost:
-			if x.ClosedIndex >= latest {
-				latest = x.ClosedIndex
-				j.LastFailure = id
-			}
-		}
-	}
-	tx.SaveJob(j)
 }

@@ -3,7 +3,6 @@ package history
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -11,25 +10,19 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-const (
-	// formerHistory is how many runs a job kept by default before version 7.
-	formerHistory = 20
-
-	// asideKept is how many runs a job may set aside, and also how many skips. It equals the greatest history limit
-	// that a job may set.
-	asideKept = 10_000
-)
+// asideKept is how many runs a job may set aside, and also how many skips. It equals the greatest history limit that a
+// job may set.
+const asideKept = 10_000
 
 // Trim enforces the limits of a job's history, oldest execution first. An execution beyond a limit is dropped, with
 // two exceptions that are set aside instead:
 //
 //   - failures, misses and repairs, as far as [AsideLimit] allows;
-//   - owed runs whose work is still undone (from version 8; see package owed).
+//   - owed runs whose work is still undone (see package owed).
 //
 // Executions that are set aside have their own indices, so they do not slow down work on the latest runs. The history
 // of a deleted job is not trimmed: only the cluster's limits of age and size remove it.
 func Trim(tx *txn.Tx, j *txn.Job) {
-	MigrateSkips(tx, j)
 	if j.Moved && !j.Deleted {
 		trimInScope(tx, j)
 		return
@@ -46,19 +39,13 @@ func Trim(tx *txn.Tx, j *txn.Job) {
 // RunsKept returns how many of its latest runs a job keeps, besides its latest failure. It is 0 for a job with
 // [job.NoHistory].
 func RunsKept(s *txn.State, def *defs.Definition) uint64 {
-	if def.Record.Job.GetHistory() == 0 && !s.Has(feature.KeptByAge) && !defs.IsDkronCompatible(def) {
-		return formerHistory
-	}
 	return uint64(max(def.Job.History, 0))
 }
 
 // AsideLimit returns how many failures, misses and repairs a job may keep beyond [RunsKept]. The limit applies to runs
-// and to skips separately. It is 0 if the job asks for a shorter history than the default, and before version 7. Before
-// version 9, it is 0 with any history limit of the job's own.
+// and to skips separately. It is 0 if the job asks for a shorter history than the default.
 func AsideLimit(s *txn.State, def *defs.Definition) uint64 {
-	own := def.Record.Job.GetHistory()
-	isLong := own >= job.DefaultHistory && s.Has(feature.LongHistories)
-	if (own != 0 && !isLong) || !s.Has(feature.KeptByAge) {
+	if own := def.Record.Job.GetHistory(); own != 0 && own < job.DefaultHistory {
 		return 0
 	}
 	return asideKept

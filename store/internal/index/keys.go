@@ -82,16 +82,3 @@ func KeysOfDefinition(def *defs.Definition) (keys []Key) {
 	}
 	return keys
 }
-
-// ExpiryOf returns a job's time in the index [records.Expiries], from which on the job may be deleted, or 0 for never.
-// An ephemeral job expires when it has succeeded, and any other job at the end of its schedule. Only states before
-// version 3 use that index, so the result is 0 if hasJobEnds is true.
-func ExpiryOf(j *orrerypb.JobState, def *defs.Definition, hasJobEnds bool) int64 {
-	switch {
-	case j.Deleted || hasJobEnds:
-		return 0
-	case def.Record.Job.Ephemeral && j.SuccessCount > 0:
-		return j.LastSuccessNs
-	}
-	return def.Record.Job.ExpiresAtNs
-}

@@ -8,7 +8,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/audit"
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
@@ -163,12 +162,8 @@ func (c *checker) checkMeta() {
 		m.Notifications, c.notifications)
 	c.must(m.Notifications <= notices.MaxRows, "%d notifications wait", m.Notifications)
 	c.must(c.days <= txn.DaysKept, "%d days are counted", c.days)
-	c.must(c.days == 0 || feature.Has(m.Version, feature.DayCounts), "days are counted in a state of version %d",
-		m.Version)
 	c.must(c.auditRows <= audit.MaxRows, "the audit log has %d rows", c.auditRows)
 	c.must(c.secrets <= secrets.MaxSecrets, "%d secrets are kept", c.secrets)
-	c.must(c.secrets == 0 || feature.Has(m.Version, feature.Secrets), "there are secrets in a state of version %d",
-		m.Version)
 	for _, uid := range slices.Sorted(maps.Keys(c.countsByJob)) {
 		c.fail("job %d has executions but no record", uid)
 	}

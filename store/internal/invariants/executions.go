@@ -8,7 +8,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
@@ -143,7 +142,7 @@ func (c *checker) checkSlot(x *orrerypb.ExecutionRecord, def *defs.Definition, i
 	if slot.State == uint32(execution.StateBackoff) {
 		c.must(x.Cancelling == "", "%s waits for another attempt although it is being cancelled", name)
 		// A slot waits without a back-off if its next attempt was withdrawn before it started.
-		withdrawn := slot.BackoffForNs == 0 && c.state.Has(feature.Withdrawals)
+		withdrawn := slot.BackoffForNs == 0
 		usual := attempts.BackoffFor(def, x.Id, i, slot.N)
 		prolonged := slot.BackoffForNs > usual && slot.BackoffForNs <= attempts.LongestAsked(def) &&
 			facts.LastAttempt(slot).GetResult().GetRetryAfterNs() >= slot.BackoffForNs

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -48,8 +47,6 @@ func (c *checker) checkJob(j *orrerypb.JobState) {
 		"job %q counts %d chain decisions, and has %d", j.Name, j.Outbox, c.outboxByJob[j.Uid])
 	delete(c.countsByJob, j.Uid)
 	delete(c.outboxByJob, j.Uid)
-	c.must(j.CountsSinceNs == 0 || c.state.Has(feature.ClearHistory),
-		"job %q has counts_since in a state of version %d", j.Name, c.state.Meta.Version)
 	c.must(j.Uid <= c.state.Meta.LastUid, "job %q: uid %d was never issued", j.Name, j.Uid)
 	c.checkBookings(j)
 	c.checkUndone(j)
@@ -98,9 +95,6 @@ func (c *checker) checkJob(j *orrerypb.JobState) {
 	if due := facts.WakeTime(j); due != 0 {
 		c.wantKeys[records.Due.Key(due, j.Uid)] = ""
 	}
-	if expiry := index.ExpiryOf(j, def, c.state.Has(feature.JobEnds)); expiry != 0 {
-		c.wantKeys[records.Expiries.Key(expiry, j.Uid)] = ""
-	}
 }
 
 // checkHistory checks that the job's history is within its limits, that skipped executions are stored apart from runs,
@@ -117,7 +111,7 @@ func (c *checker) checkHistory(j *orrerypb.JobState, def *defs.Definition) {
 	c.must(uint64(len(skips)) <= min(runsKept, history.SkipsKept),
 		"job %q keeps %d records of skips", j.Name, len(skips))
 	for _, id := range records.AllIDs(c.kv, records.Runs.Of(j.Uid)) {
-		c.must(!j.SkipsApart || load.Execution(c.kv, id).Outcome != uint32(execution.OutcomeSkipped),
+		c.must(load.Execution(c.kv, id).Outcome != uint32(execution.OutcomeSkipped),
 			"job %q: skip %d is stored among its runs", j.Name, id)
 	}
 	// The latest failure is kept even beyond the limit.
@@ -145,22 +139,19 @@ func (c *checker) checkHistory(j *orrerypb.JobState, def *defs.Definition) {
 		c.must(newest < j.LastSkip, "job %q: execution %d came after the skip %d, which the next may join",
 			j.Name, newest, j.LastSkip)
 	}
-	c.must(c.state.Has(feature.SkipsApart) || j.SkipCount+j.SkipsKept+j.LastFailure+j.LastSkip == 0,
-		"job %q counts skips in a state of version %d", j.Name, c.state.Meta.Version)
 }
 
 // checkOverlap checks that no execution of j is queued although the overlap policy lets it start, and that no more
 // executions run than the policy allows.
 func (c *checker) checkOverlap(j *orrerypb.JobState, def *defs.Definition) {
-	ends := c.state.Has(feature.JobEnds)
 	for _, lane := range []string{index.LaneCurrent, index.LaneSerial} {
-		hasRoom := txn.OverlapAllows(j, def, defs.OverlapOf(def, ends), lane)
+		hasRoom := txn.OverlapAllows(j, def, defs.OverlapOf(def), lane)
 		c.must(!hasRoom || life.FirstInLane(txn.New(c.state, c.kv), j.Uid, lane) == 0,
 			"job %q: an execution waits that may start", j.Name)
 	}
 	if id, waiting := records.FirstID(c.kv, records.Queued.Of(j.Uid, index.LaneBackfill)); waiting {
 		full := j.Backfills-j.BackfillsWaiting >= uint64(load.Execution(c.kv, id).Parallel)
-		c.must(full || !txn.OverlapAllows(j, def, defs.OverlapOf(def, ends), index.LaneBackfill),
+		c.must(full || !txn.OverlapAllows(j, def, defs.OverlapOf(def), index.LaneBackfill),
 			"job %q: a backfill waits that may start", j.Name)
 	}
 	// The limit can be exceeded legitimately after an edit, a hold, a restore or a resumed attempt, and by a manual run
@@ -255,10 +246,10 @@ func (c *checker) checkBookings(j *orrerypb.JobState) {
 			}
 		}
 		if b.Held {
-			c.must(bookings.IsWaiting(b) && c.state.Has(feature.Restores), "the booking %s cannot be held", row)
+			c.must(bookings.IsWaiting(b), "the booking %s cannot be held", row)
 			held++
 		}
-		if owed.HasOpenFailure(b) && c.state.Has(feature.BookingRetries) {
+		if owed.HasOpenFailure(b) {
 			c.wantKeys[bookings.FailedKey(j.Uid, row[len(prefix):], b)] = ""
 			failed++
 		}
@@ -298,7 +289,7 @@ func (c *checker) checkUndone(j *orrerypb.JobState) {
 	}
 	c.must(j.Undone == uint64(len(all)),
 		"job %q has %d records of undone work, and counts %d", j.Name, len(all), j.Undone)
-	c.must(j.Undone == 0 || (j.UndoneKnown && !j.Deleted), "job %q cannot have undone work", j.Name)
+	c.must(j.Undone == 0 || !j.Deleted, "job %q cannot have undone work", j.Name)
 	for _, space := range []records.ByOwner{records.Runs, records.Skips, records.RunsAside, records.SkipsAside} {
 		for _, r := range load.Records(c.kv, space.Of(j.Uid)) {
 			c.must(r.Value != facts.KeptForRepair || named[records.LastNumber(r.Key)],

@@ -6,7 +6,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/auth"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -32,7 +31,7 @@ func (c *checker) readAll() {
 			})
 			c.jobs = append(c.jobs, record)
 		case records.DeletedJobs.Space:
-			c.must(records.ParseNumber(value) > 0 && c.state.Has(feature.RestoredWork),
+			c.must(records.ParseNumber(value) > 0,
 				"%s has no due time, or exists in a state of version %d", key, c.state.Meta.Version)
 		case records.Executions.Space:
 			x := readRecord(c, key, value, new(orrerypb.ExecutionRecord), func(x *orrerypb.ExecutionRecord) string {
@@ -85,13 +84,12 @@ func (c *checker) readAll() {
 			b := readRecord(c, key, value, new(orrerypb.Boot), func(b *orrerypb.Boot) string {
 				return records.Boots.Key(b.GetPlace().GetMember())
 			})
-			c.must(b.Boot != "" && c.state.Has(feature.Boot),
+			c.must(b.Boot != "",
 				"boot record of %q is empty, or exists in a state of version %d", b.Place.Member, c.state.Meta.Version)
 		case records.InheritedBoots.Space:
 			readRecord(c, key, value, new(orrerypb.Boot), func(b *orrerypb.Boot) string {
 				return records.InheritedBoots.Key(b.Boot)
 			})
-			c.must(c.state.Has(feature.RestoredWork), "%s exists in a state of version %d", key, c.state.Meta.Version)
 		case records.Secrets.Space:
 			s := readRecord(c, key, value, new(orrerypb.SecretRecord), func(s *orrerypb.SecretRecord) string {
 				return records.Secrets.Key(s.Name)
@@ -108,7 +106,7 @@ func (c *checker) readAll() {
 			w := readRecord(c, key, value, new(orrerypb.WorkerRecord), func(w *orrerypb.WorkerRecord) string {
 				return records.Workers.Key(w.Name)
 			})
-			c.must(w.Admission <= c.state.Meta.LastToken && c.state.Has(feature.Workers),
+			c.must(w.Admission <= c.state.Meta.LastToken,
 				"worker %q: its admission was never issued, or the state has version %d", w.Name, c.state.Meta.Version)
 		case records.Named.Space:
 			readRecord(c, key, value, new(orrerypb.NamedRecord), func(r *orrerypb.NamedRecord) string {
@@ -118,21 +116,19 @@ func (c *checker) readAll() {
 			uid, name := records.Bookings.Split(key)
 			c.bookingBytes += txn.BookingSize(name, value)
 			c.must(load.Job(c.kv, uid) != nil, "the booking %s has no job", key)
-		case records.Dropped.Space:
-			readRecord(c, key, value, new(orrerypb.DroppedWrite), func(d *orrerypb.DroppedWrite) string {
-				return records.Dropped.Key(d.Job)
+		case records.UpgradeNotes.Space:
+			readRecord(c, key, value, new(orrerypb.UpgradeNote), func(n *orrerypb.UpgradeNote) string {
+				return records.UpgradeNotes.Key(n.Job)
 			})
-			c.must(c.state.Has(feature.Replay), "%s exists in a state of version %d", key, c.state.Meta.Version)
 		case records.FormerScopes.Space:
 			readRecord(c, key, value, new(orrerypb.FormerScope), func(f *orrerypb.FormerScope) string {
 				return records.FormerScopes.Key(f.Name)
 			})
-			c.must(c.state.Has(feature.FormerScopes), "%s exists in a state of version %d", key, c.state.Meta.Version)
 		case records.KnownProblems.Space:
 			p := readRecord(c, key, value, new(orrerypb.KnownProblem), func(p *orrerypb.KnownProblem) string {
 				return records.KnownProblems.Key(p.Id)
 			})
-			c.must(p.Acknowledgement != nil && c.state.Has(feature.Problems),
+			c.must(p.Acknowledgement != nil,
 				"%s is empty, or exists in a state of version %d", key, c.state.Meta.Version)
 		case records.Told.Space:
 			receiver, _, _ := strings.Cut(records.Told.Name(key), " ")
@@ -140,7 +136,7 @@ func (c *checker) readAll() {
 				return notices.ToldKey(receiver, t.Incident)
 			})
 		case records.InForce.Space:
-			c.must(value != "" && c.state.Has(feature.Holds),
+			c.must(value != "",
 				"the pauses in force are empty, or exist in a state of version %d", c.state.Meta.Version)
 		case records.Walks.Space:
 			c.must(c.state.Catalog != nil, "%s exists although there never was a named definition", key)

@@ -5,11 +5,9 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
-	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -26,7 +24,6 @@ type DueJob struct {
 	Head             time.Time           // the job's first undecided due time
 	Open             int                 // the number of the job's open executions
 	State            *orrerypb.JobState  // may be nil; see [NextDue.State]
-	Needs            placement.Features  // what members must support for the job's part in its chain
 }
 
 // Due returns up to limit jobs whose head, the first undecided due time, is at or before now, earliest first. next is
@@ -56,7 +53,6 @@ func dueJob(s *txn.State, t *kv.Tx, uid uint64) DueJob {
 		Head:       d.Head,
 		Open:       int(j.Open),
 		State:      d.State,
-		Needs:      chains.RequiredFeaturesOfJob(s, t, j),
 	}
 }
 

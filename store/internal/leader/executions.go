@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
@@ -29,7 +28,6 @@ type JobExecution struct {
 
 	Some *SomeSlots // the slots that were read separately; nil if Execution contains all its slots
 
-	Needs placement.Features // what members must support for the execution's part in its chain
 }
 
 // SomeSlots holds the requested slots of an execution, by slot number. A slot is the part of an execution for one item
@@ -175,5 +173,5 @@ func jobExecution(s *txn.State, t *kv.Tx, x *orrerypb.ExecutionRecord) JobExecut
 		return JobExecution{Execution: x}
 	}
 	chains.AddTables(t, x, &def.Job)
-	return JobExecution{Execution: x, Job: def.Record, Definition: def, Needs: chains.RequiredFeatures(s, t, x, def)}
+	return JobExecution{Execution: x, Job: def.Record, Definition: def}
 }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/internal/work"
@@ -100,10 +99,10 @@ func lacksHead(s *txn.State, t *kv.Tx, j *orrerypb.JobState) bool {
 }
 
 // FollowsZones reports whether the next due times of all jobs were computed with the given release of the time zone
-// database, and nothing has asked since for them to be recomputed. It also returns true if the state's version is too old to record the release.
+// database, and nothing has asked since for them to be recomputed.
 func FollowsZones(s *txn.State, release string) bool {
 	meta := s.Meta
-	return !feature.Has(meta.GetVersion(), feature.MoveDue) || (meta.GetZones() == release && meta.GetHeadsWanted() == 0)
+	return meta.GetZones() == release && meta.GetHeadsWanted() == 0
 }
 
 // Walk is one page of the jobs whose next due times must be computed again, because a named definition that affects

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
@@ -58,10 +57,10 @@ func NameOfUID(s *txn.State, uid uint64) (name string) {
 //
 // news contains the members whose boot id is not recorded yet. jobs lists the enabled @reboot jobs, but only if there
 // is a new boot and the schedule is not paused, because loading the jobs is expensive. noted lists all members with a
-// recorded boot. All three results are empty if the state's version predates @reboot, and in a drill.
+// recorded boot. All three results are empty in a drill.
 func NewStarts(s *txn.State, boots map[string]string) (news map[string]bool, jobs []*defs.Definition, noted []string) {
 	news = make(map[string]bool)
-	if !s.Has(feature.Boot) || s.Meta.Restored.GetDrill() {
+	if s.Meta.Restored.GetDrill() {
 		return news, nil, nil
 	}
 	s.KV.View(func(t *kv.Tx) {

@@ -1,7 +1,6 @@
 package leader
 
 import (
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
@@ -41,7 +40,7 @@ func Watches(s *txn.State) (all []Watched) {
 			for _, name := range def.Job.Triggers[i].SecretNames() {
 				written += records.Instant(secrets.Load(t, name).GetSetNs())
 			}
-			givesBack := def.Job.Triggers[i].Kind == option.ExecutorRabbitMQ && s.Has(feature.Sources)
+			givesBack := def.Job.Triggers[i].Kind == option.ExecutorRabbitMQ
 			written += pick.If(givesBack, "gives back", "")
 			if restored := s.Meta.Restored; restored != nil {
 				written += records.Instant(restored.AtNs)

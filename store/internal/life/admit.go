@@ -5,10 +5,8 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/pause"
-	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
@@ -66,8 +64,6 @@ func admitAfterWaitFor(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orre
 // reports whether it has skipped the new execution x.
 func limitPileUp(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	switch source := gate.SourceOf(x.ExecutionRecord); {
-	case !tx.Has(feature.Holds):
-		return false
 	case source == gate.Chain:
 		return limitChained(tx, j, x)
 	case source != gate.DueTime, !x.UsesResources(), tx.Knob("pile-up"):
@@ -91,16 +87,13 @@ func limitPileUp(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 }
 
 // resourceQueueLimit returns how many due times of a job may wait for resources at once. Unless the job sets a limit,
-// there is none if a start_deadline ends the waits anyway, or if the job keeps the rules of release 1.0.0.
+// there is none if a start_deadline ends the waits anyway.
 func resourceQueueLimit(tx *txn.Tx, j *txn.Job) int {
 	const none = math.MaxInt
-	knowsRules := tx.Has(feature.Rules) && !tx.Knob("forget-rules")
 	switch job := &j.Def.Job; {
-	case knowsRules && job.ResourceQueue > 0:
+	case job.ResourceQueue > 0:
 		return job.ResourceQueue
 	case job.StartDeadline > 0:
-		return none
-	case knowsRules && len(job.Uses) > 0 && tx.State.RulesOf(j.Def.Record) == schedule.Rules6:
 		return none
 	}
 	return gate.MaxInLine

@@ -9,7 +9,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -38,7 +37,7 @@ import (
 // ApprovalRule returns a copy of the job's current approval rule, with the default time limit filled in. It returns nil
 // if the execution needs no approval.
 func ApprovalRule(tx *txn.Tx, j *txn.Job, x *txn.Execution) *orrerypb.ApprovalRule {
-	if j.Deleted || !j.Def.Job.Approval.Required || x.Elsewhere || !tx.Has(feature.Approvals) {
+	if j.Deleted || !j.Def.Job.Approval.Required || x.Elsewhere {
 		return nil
 	}
 	if x.Repairs != 0 && tx.Knob("start-unapproved") {
@@ -214,7 +213,7 @@ func dropApprovalRequests(tx *txn.Tx, j *txn.Job) {
 // then replaces an earlier end, so executions further down may receive other values than a person has approved. The
 // chain's tree must have been saved.
 func reviewApprovalsAfterRepair(tx *txn.Tx, x *txn.Execution) {
-	if !tx.Has(feature.Approvals) || (x.Repairs == 0 && !facts.IsReopened(x.ExecutionRecord)) {
+	if x.Repairs == 0 && !facts.IsReopened(x.ExecutionRecord) {
 		return
 	}
 	for _, uid := range load.BriefTree(tx.KV, x.Root).GetDecided() {

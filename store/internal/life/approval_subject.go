@@ -74,7 +74,7 @@ func RunsTheSame(a, b *orrerypb.Job) bool {
 		var text strings.Builder
 		writeCommand(&text, job)
 		text.WriteString(records.Encode(&orrerypb.Job{
-			Params: job.Params, Each: job.Each, Needs: job.Needs, MemberOf: job.MemberOf, Legacy: job.Legacy,
+			Params: job.Params, Each: job.Each, Needs: job.Needs, MemberOf: job.MemberOf,
 		}))
 		return text.String() + facts.ScopeOfJob(job)
 	}

@@ -6,7 +6,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
@@ -76,9 +75,7 @@ func cancelBackfill(
 		if spared || !within.Has(x.Scope) || tx.Knob("cancel-strands-backfill") {
 			return
 		}
-		if tx.Has(feature.Work) {
-			x.Blocker = failure
-		}
+		x.Blocker = failure
 		if StopAttempts(tx, x, execution.ReasonUser) {
 			answer.Changed = true
 			tx.NoteAffected(x)
@@ -91,7 +88,7 @@ func cancelBackfill(
 // to stop on a failure. It acts with the rights of the backfill's author: executions in other scopes neither stop the
 // backfill nor are stopped.
 func stopBackfillOnFailure(tx *txn.Tx, x *txn.Execution) {
-	if !facts.IsFailure(x.Outcome) || !tx.Has(feature.Holds) {
+	if !facts.IsFailure(x.Outcome) {
 		return
 	}
 	b := load.Backfill(tx.KV, x.Backfill)
@@ -99,7 +96,7 @@ func stopBackfillOnFailure(tx *txn.Tx, x *txn.Execution) {
 		return // x only lacks items of its parent job, whose repair may still succeed
 	}
 	if b.GetRequest().GetStopOnFailure() && b.Cancelled == nil && b.Open > 0 && txn.Reach(b.Reach).Has(x.Scope) {
-		b.Stopped = tx.Has(feature.Work)
+		b.Stopped = true
 		cancelBackfill(tx, b, b.Reach, false, x.Id)
 	}
 }

@@ -2,7 +2,6 @@ package life
 
 import (
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
@@ -62,7 +61,7 @@ func newBookedRun(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) *txn.
 // startBookingFirst starts one due booking of a job that is not paused, and reports whether it did. It is called before
 // a backfill takes the job's turn, so that a long backfill does not starve bookings.
 func startBookingFirst(tx *txn.Tx, j *txn.Job) bool {
-	if !tx.Has(feature.Holds) || tx.Meta.Paused || IsPaused(tx, j) || j.JustPaused {
+	if tx.Meta.Paused || IsPaused(tx, j) || j.JustPaused {
 		return false
 	}
 	return StartBookings(tx, j, 1)

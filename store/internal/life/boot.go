@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/index"
@@ -34,10 +33,6 @@ func RunOnBoot(tx *txn.Tx, j *txn.Job, place *orrerypb.Place, date int32) {
 			x.Members = []string{place.Member} // bound to this member, the execution waits for its resources
 		}
 		start(tx, x, []*orrerypb.Place{place})
-		return
-	}
-	if !tx.Has(feature.QueuedBoots) {
-		Skip(tx, x, execution.ReasonOverlap, oldestOpen(tx, j))
 		return
 	}
 	x.Members = []string{place.Member}
@@ -71,9 +66,6 @@ func awaitApprovalOnBoot(tx *txn.Tx, j *txn.Job, x *txn.Execution, member string
 // endEarlierBoot closes a job's executions for earlier boots of a member, if they only wait for an attempt. The job
 // runs for the new boot instead.
 func endEarlierBoot(tx *txn.Tx, j *txn.Job, member string) {
-	if !tx.Has(feature.Stranding) {
-		return
-	}
 	for _, id := range load.OpenIDs(tx.KV, j.Uid) {
 		if x := tx.Execution(id); isForBoot(x, member) && !facts.IsRunning(x.ExecutionRecord) {
 			giveUp(tx, x)
@@ -83,7 +75,7 @@ func endEarlierBoot(tx *txn.Tx, j *txn.Job, member string) {
 
 // bootedSince reports whether x is an @reboot execution whose job has since run for a later boot of the same member.
 func bootedSince(tx *txn.Tx, x *txn.Execution) bool {
-	if !tx.Has(feature.Stranding) || execution.CauseKind(x.Cause) != execution.CauseBoot {
+	if execution.CauseKind(x.Cause) != execution.CauseBoot {
 		return false
 	}
 	for _, id := range append(load.OpenIDs(tx.KV, x.Uid), load.RecentClosedIDs(tx.KV, x.Uid)...) {

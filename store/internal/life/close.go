@@ -7,7 +7,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -38,12 +37,7 @@ import (
 func Close(tx *txn.Tx, x *txn.Execution, outcome execution.Outcome, reason execution.Reason) {
 	j := tx.Job(x.Uid)
 
-	// 1. Migrate a job that an older release wrote. Both steps infer records from the job's history, so they must read
-	// the history before this execution joins it. Otherwise a skip, for example, would count twice.
-	history.MigrateSkips(tx, j)
-	owed.MigrateJob(tx, j)
-
-	// 2. Write the end into the execution. Almost every later step reads the outcome from there.
+	// 1. Write the end into the execution. Almost every later step reads the outcome from there.
 	if outcome == execution.OutcomeSucceeded {
 		alerts.ReportAway(tx, j, x) // like every miss, before the execution has an outcome
 	}
@@ -61,9 +55,7 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome execution.Outcome, reason execu
 	x.ClosedIndex = tx.Index
 	x.Ready = false
 	x.ReadyNs = 0
-	if tx.Has(feature.RunTime) {
-		x.TookNs = runTime(x.ExecutionRecord)
-	}
+	x.TookNs = runTime(x.ExecutionRecord)
 	// Slow alerts and finish_by predict how long a whole list takes, so a repair or a choice of items is no sample. An
 	// execution that does not fan out was sampled when its attempts ended.
 	if x.Progress.GetStarted() > 0 && x.Repairs == 0 && !x.Chosen {
@@ -71,7 +63,7 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome execution.Outcome, reason execu
 		stats.RecordUsualItems(tx, j, x)
 	}
 
-	// 3. Update the due time, the job's count for pause_after and the booking, and take the output for child jobs out
+	// 2. Update the due time, the job's count for pause_after and the booking, and take the output for child jobs out
 	// of the slots. ApplyPauseAfter and TakeHandedOutput both change the execution, so they must precede phase 4, which
 	// copies the execution for the archive.
 	if outcome == execution.OutcomeSkipped {
@@ -81,19 +73,19 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome execution.Outcome, reason execu
 	bookings.End(tx, j, x)
 	handed := chains.TakeHandedOutput(tx, x)
 
-	// 4. Move the execution from the indices of open executions to the history. From here on it neither occupies its
+	// 3. Move the execution from the indices of open executions to the history. From here on it neither occupies its
 	// job nor keeps its date open, which phases 7 to 9 rely on.
 	switch {
 	case tx.State.NoHistory:
 		history.Drop(tx, x)
-	case outcome == execution.OutcomeSkipped && tx.Has(feature.SkipsApart):
+	case outcome == execution.OutcomeSkipped:
 		history.AddSkip(tx, j, x)
 	default:
 		tx.SaveExecution(x)
 		history.Archive(tx, x)
 	}
 
-	// 5. Count and announce the end. Track comes first: a success that makes up for an earlier failure is notified as a
+	// 4. Count and announce the end. Track comes first: a success that makes up for an earlier failure is notified as a
 	// recovery. RecordEnd reads the job's previous outcome, which CountEnd overwrites. Nothing so far starts or closes
 	// another execution, so this end is counted and announced before any end that it causes.
 	settled := owed.Track(tx, j, x)
@@ -110,7 +102,7 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome execution.Outcome, reason execu
 	tx.EmitClosed(x)
 	bookings.CountInBackfill(tx, j, x)
 
-	// 6. Queue the child jobs and the notifications. Approvals are reviewed after the chain has handed its new values
+	// 5. Queue the child jobs and the notifications. Approvals are reviewed after the chain has handed its new values
 	// down. A record that stands for a span of skipped due times triggers no child.
 	if x.SkippedToNs == 0 {
 		chains.ContinueAfter(tx, x, handed)
@@ -121,11 +113,11 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome execution.Outcome, reason execu
 		alerts.NotifyEnd(tx, x, end)
 	}
 
-	// 7. Release the executions whose wait_for names this job. The children must be queued by now: a queued child keeps
+	// 6. Release the executions whose wait_for names this job. The children must be queued by now: a queued child keeps
 	// its date open, so a waiter for that child does not start on an older outcome.
 	recordDateOutcome(tx, j, x)
 
-	// 8. Remove what is no longer needed. Trimming must follow phase 5, which marks the executions to spare: the last
+	// 7. Remove what is no longer needed. Trimming must follow phase 5, which marks the executions to spare: the last
 	// failure, and those with undone work. An ephemeral job and a failed backfill must end before phase 9, which would
 	// otherwise start their next execution.
 	history.Trim(tx, j)
@@ -135,9 +127,9 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome execution.Outcome, reason execu
 	history.DropVersionIfUnused(tx, j, x.JobVersion)
 	stopBackfillOnFailure(tx, x)
 
-	// 9. Pass the turn on. Executions that already wait go before new follow-ups. The backfill is reviewed last,
+	// 8. Pass the turn on. Executions that already wait go before new follow-ups. The backfill is reviewed last,
 	// because children and follow-ups can add to its open executions, and it ends when it has none.
-	if items.IsRoll(x.ExecutionRecord) && tx.Has(feature.Work) {
+	if items.IsRoll(x.ExecutionRecord) {
 		// A roll has follow-ups only in other jobs. They come first, because an emptied roll closes as soon as it has its
 		// turn, and its own follow-ups must wait for them.
 		admitFollowUps(tx, x)

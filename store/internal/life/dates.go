@@ -5,13 +5,10 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
-	"github.com/orrery-scheduler/orrery/store/internal/index"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/owed"
-	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/stats"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -52,7 +49,7 @@ func recordDateOutcome(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 		return
 	}
 	waiters, kept := load.LinkedIDs(tx.KV, j.Name, load.EdgeWaits), fewDatesKept
-	if len(waiters) > 0 || (tx.Has(feature.Owed) && owed.IsDated(tx, j)) {
+	if len(waiters) > 0 || owed.IsDated(tx, j) {
 		kept = datesKept
 	}
 	today := uint32(tx.Date())
@@ -65,13 +62,7 @@ func recordDateOutcome(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 		}
 	}
 	tx.SaveJob(j)
-	if tx.Knob("never-release") || tx.Has(feature.Holds) {
-		return
-	}
-	// In a state without feature.Holds, ReviewWaitersOf does nothing, and only direct waiters are rechecked.
-	for _, uid := range waiters {
-		reviewWaits(tx, uid, records.Queued.OfDate(uid, index.LaneAwaiting, x.Date))
-	}
+	return
 }
 
 // isDateOpen reports whether an awaited job will run again for a waiter's date. It will if the job, or a job before it
@@ -81,7 +72,7 @@ func recordDateOutcome(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 // For example, a report at 06:00 waits for an hourly import. The import's success at 05:00 does not release the report
 // while the import of 06:00 is open. The import of 07:00 does not delay the report.
 func isDateOpen(tx *txn.Tx, awaited *txn.Job, waiter *txn.Execution) bool {
-	if !tx.Has(feature.Holds) || tx.Knob("first-end-closes-date") {
+	if tx.Knob("first-end-closes-date") {
 		return false
 	}
 	due := cmp.Or(waiter.DueNs, waiter.CreatedNs)

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
@@ -22,7 +21,7 @@ import (
 // SkipInDoubt closes an execution that has not started here, but whose work may have been done before a restore. The
 // work is listed as undone even if it is not owed.
 func SkipInDoubt(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
-	x.Missed = tx.Has(feature.RestoredWork)
+	x.Missed = true
 	ListItemsInDoubt(tx, x)
 	j.LastSkip = 0 // a span of skipped due times could not be retried
 	Skip(tx, x, execution.ReasonRestored, 0)
@@ -34,7 +33,7 @@ func SkipInDoubt(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 // execution in doubt already, it gets one. A job that lists as much undone work as it can only holds the booking.
 func HoldBooking(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) {
 	b.Held = true
-	if !tx.Has(feature.RestoredWork) || b.Continues != 0 || !owed.HasRoom(tx, j) {
+	if b.Continues != 0 || !owed.HasRoom(tx, j) {
 		bookings.Set(tx, j, key, b)
 		return
 	}
@@ -48,7 +47,7 @@ func HoldBooking(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) {
 // FollowsUnseenWork reports whether x needs only work that a restore had left in doubt, and that a person has marked as done:
 // all of a parent, or some of the items that x follows. If the lost cluster has done that work, it may have run x too.
 func FollowsUnseenWork(tx *txn.Tx, x *txn.Execution) bool {
-	if tx.Meta.Restored == nil || !tx.Has(feature.RestoredWork) {
+	if tx.Meta.Restored == nil {
 		return false
 	}
 	return slices.ContainsFunc(x.Parents, func(p *orrerypb.Parent) bool {
@@ -78,7 +77,7 @@ func continuesDoubt(tx *txn.Tx, x *txn.Execution) bool {
 // ListItemsInDoubt gives an execution in doubt the items that it would have run. Some of them may have run unseen, so a
 // person must be able to settle each.
 func ListItemsInDoubt(tx *txn.Tx, x *txn.Execution) {
-	if x.Def == nil || x.Def.Job.Each.IsZero() || !tx.Has(feature.RestoredWork) {
+	if x.Def == nil || x.Def.Job.Each.IsZero() {
 		return
 	}
 	if chains.HasList(x) || items.HasRows(x.ExecutionRecord) {

@@ -3,7 +3,6 @@ package life
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -22,9 +21,6 @@ import (
 // if they can. Approvals and holds are then reviewed, because the edit may have changed what runs, or disabled or
 // enabled the job.
 func FollowEdit(tx *txn.Tx, j *txn.Job) {
-	if !tx.Has(feature.Holds) {
-		return
-	}
 	for _, id := range load.OpenIDs(tx.KV, j.Uid) {
 		x := tx.Execution(id)
 		updated := moveToCurrentVersion(tx, j, x)
@@ -48,10 +44,10 @@ func moveToCurrentVersion(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 		j.Def.Job.Elsewhere() || tx.Knob("keep-old-version") {
 		return false
 	}
-	if tx.Has(feature.KeptFits) && breaksParams(x, j.Def) && !tx.Knob("follow-unfit-edit") {
+	if breaksParams(x, j.Def) && !tx.Knob("follow-unfit-edit") {
 		return false
 	}
-	if tx.Has(feature.CurrentValues) && losesValues(tx, j, x) {
+	if losesValues(tx, j, x) {
 		return false
 	}
 	if losesChoice(x, j.Def) {

@@ -5,7 +5,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/pause"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -27,7 +26,6 @@ import (
 
 // HoldsCommand declares the command by which the leader reports the pauses of jobs that are in force.
 var HoldsCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Holds]{
-	Since:     feature.Holds,
 	AdminOnly: true,
 	Basis:     func(*orrerypb.Holds) apply.Basis { return apply.AllDefinitions },
 	Apply:     setHolds,
@@ -66,7 +64,7 @@ func setHolds(tx *txn.Tx, command *orrerypb.Holds) *orrerypb.Answer {
 // holdsDueOnly reports whether the named pause only holds due times, and lets existing executions start.
 func holdsDueOnly(tx *txn.Tx, name string) bool {
 	p := defs.Current(tx.State.Catalog, defs.RefOf(wire.KindPause, name)).GetNamed().GetPause()
-	return tx.Has(feature.Rules) && pause.Holds(p.GetHolds()) == pause.HoldsDue && !tx.Knob("forget-rules")
+	return pause.Holds(p.GetHolds()) == pause.HoldsDue
 }
 
 // pausesInForce returns the pauses of jobs that the leader has last reported as in force. The result is cached, and
@@ -117,7 +115,7 @@ func pauseOf(tx *txn.Tx, j *txn.Job, x *txn.Execution) (strictest *orrerypb.Hold
 // is "" if nothing does, and pause is a name only for [gate.ForPause]. Which holds apply depends on what has created
 // the execution; see [gate.Of].
 func HoldOf(tx *txn.Tx, j *txn.Job, x *txn.Execution) (wait gate.Wait, pause string) {
-	if !tx.Has(feature.Holds) || waivesAll(x) || x.Elsewhere || tx.Knob("start-in-pause") {
+	if waivesAll(x) || x.Elsewhere || tx.Knob("start-in-pause") {
 		return "", ""
 	}
 	switch rules, h := gate.Of(gate.SourceOf(x.ExecutionRecord)), pauseOf(tx, j, x); {
@@ -168,9 +166,6 @@ func endHold(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 
 // ReviewAllHolds holds or frees the open executions of all jobs, as the pauses in force and the jobs' states demand.
 func ReviewAllHolds(tx *txn.Tx) {
-	if !tx.Has(feature.Holds) {
-		return
-	}
 	var uids []uint64
 	tx.KV.Scan(records.Open.Prefix, "", func(key, _ string) bool {
 		uids = append(uids, records.Open.Owner(key))

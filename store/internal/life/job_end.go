@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
@@ -19,8 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// A job ends when it is deleted, or when it is over. From version 3 of the state, a job can be over in two ways; before
-// that, the Janitor deleted both kinds some time later.
+// A job ends when it is deleted, or when it is over. A job can be over in two ways.
 //
 // After its expires_at, a job is no longer due and no longer runs after other jobs. The job and its history stay until
 // someone deletes the job.
@@ -34,7 +32,7 @@ import (
 // parents or its bookings.
 func IsOver(tx *txn.Tx, j *txn.Job) bool {
 	expires := j.Def.Record.Job.ExpiresAtNs
-	return tx.Has(feature.JobEnds) && (j.Over || (expires != 0 && expires <= tx.At))
+	return j.Over || (expires != 0 && expires <= tx.At)
 }
 
 // RemoveJob deletes a job, frees its name and cancels its waiting executions. Running attempts may finish, but get no
@@ -83,7 +81,7 @@ func abandon(tx *txn.Tx, x *txn.Execution) {
 // completesEphemeral reports whether a successful execution ends its job, because the job is ephemeral. An execution of
 // an older version counts only if the job still does the same work; see [job.Job.SameWork].
 func completesEphemeral(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
-	return tx.Has(feature.JobEnds) && !j.Deleted && j.Def.Record.Job.Ephemeral && !tx.Knob("ephemeral-goes-on") &&
+	return !j.Deleted && j.Def.Record.Job.Ephemeral && !tx.Knob("ephemeral-goes-on") &&
 		x.Def.Job.SameWork(j.Def.Job)
 }
 
@@ -107,9 +105,8 @@ func retireEphemeral(tx *txn.Tx, j *txn.Job) {
 		}
 	}
 	j.QueueBlocked = false
-	if tx.Has(feature.Rechecks) { // waiters may have waited for the due time that was dropped above
-		ReviewWaitersOf(tx, j, 0)
-	}
+	// waiters may have waited for the due time that was dropped above
+	ReviewWaitersOf(tx, j, 0)
 }
 
 // DeleteUnneeded deletes the ephemeral jobs among needs that have succeeded, and on which no job depends any more.
@@ -127,35 +124,6 @@ func DeleteUnneeded(tx *txn.Tx, needs []job.Need) {
 		}
 		if _, needed := records.FirstID(tx.KV, records.Edges.Of(j.Name)); !needed {
 			RemoveJob(tx, j, execution.ReasonOver)
-		}
-	}
-}
-
-// MigrateExpiries empties the index of jobs that version 2 of the state would have deleted, when the state is raised to
-// version 3. These jobs now stay, except ephemeral jobs that have succeeded since their last edit.
-func MigrateExpiries(tx *txn.Tx) {
-	var rows []string
-	var done []*txn.Job
-	tx.KV.Scan(records.Expiries.Prefix, "", func(key, _ string) bool {
-		rows = append(rows, key)
-		return true
-	})
-	for _, key := range rows {
-		tx.KV.Del(key)
-		if records.Expiries.Time(key) > tx.At {
-			continue // an ephemeral job that has succeeded is indexed at the time of its success, never in the future
-		}
-		j := tx.Job(records.LastNumber(key))
-		if j.Def.Record.Job.Ephemeral && j.LastSuccessNs > j.Def.Record.UpdatedNs {
-			done = append(done, j)
-		}
-	}
-	for _, j := range tx.Jobs {
-		j.Expiry = 0
-	}
-	for _, j := range done {
-		if !j.Deleted {
-			retireEphemeral(tx, j)
 		}
 	}
 }

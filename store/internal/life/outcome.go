@@ -2,7 +2,6 @@ package life
 
 import (
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -37,7 +36,7 @@ func CloseIfDone(tx *txn.Tx, x *txn.Execution) {
 	switch {
 	case worst != nil && worst.Outcome != uint32(execution.OutcomeSucceeded):
 		Close(tx, x, execution.Outcome(worst.Outcome), closeReason(tx, x, worst))
-	case x.Progress.GetStopped() && tx.Has(feature.Resume):
+	case x.Progress.GetStopped():
 		// Lost attempts triggered stop_after, and then turned out to have succeeded. The slots that stop_after
 		// has skipped still need a repair, so the execution must not succeed.
 		Close(tx, x, execution.OutcomeLost, execution.ReasonSilent)

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
@@ -39,7 +38,7 @@ func applyOverlap(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.
 		return false
 	}
 	// Saving an execution that is not ready queues it in its lane, without regard to the queue's limit.
-	switch policy := defs.OverlapOf(j.Def, tx.Has(feature.JobEnds)); {
+	switch policy := defs.OverlapOf(j.Def); {
 	case mayStartAnother(tx, j, lane), bypassesOverlap(j, x):
 		// A free turn means that nobody waits for it: StartQueued hands out each turn as soon as it is free.
 		return start(tx, x, members)
@@ -77,7 +76,7 @@ func reportLostWork(tx *txn.Tx, x, newcomer *txn.Execution, reason execution.Rea
 
 // mayStartAnother reports whether the overlap policy of a job lets one more execution from the given lane start now.
 func mayStartAnother(tx *txn.Tx, j *txn.Job, lane string) bool {
-	return txn.OverlapAllows(j.JobState, j.Def, defs.OverlapOf(j.Def, tx.Has(feature.JobEnds)), lane) ||
+	return txn.OverlapAllows(j.JobState, j.Def, defs.OverlapOf(j.Def), lane) ||
 		tx.Knob("no-overlap-check")
 }
 
@@ -113,7 +112,7 @@ func replaceRivals(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb
 		Skip(tx, tx.Execution(id), execution.ReasonReplaced, x.Id)
 	}
 	// Block the job, or each rival that closes would start a queued execution, which this loop would cancel too.
-	j.QueueBlocked = tx.Has(feature.KeptWaiters)
+	j.QueueBlocked = true
 	for _, id := range load.OpenIDs(tx.KV, j.Uid) {
 		other := tx.Execution(id)
 		if !facts.WaitsInLane(other.ExecutionRecord) && other.Backfill == 0 && owed.AreRivals(tx, x, other) {
@@ -125,7 +124,7 @@ func replaceRivals(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb
 	if j.QueueBlocked {
 		j.QueueBlocked = false
 		// Do not offer the turn to a backfill: a due booking would take it, ahead of x.
-		if next := nextQueued(tx, j); next == nil || next.Backfill == 0 || !tx.Has(feature.ReplacerFirst) {
+		if next := nextQueued(tx, j); next == nil || next.Backfill == 0 {
 			StartQueued(tx, j)
 		}
 	}
@@ -167,7 +166,7 @@ func exceedsOverlap(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	if lane == index.LaneSerial {
 		others.Serial--
 	}
-	return !txn.OverlapAllows(others, j.Def, defs.OverlapOf(j.Def, tx.Has(feature.JobEnds)), lane) ||
+	return !txn.OverlapAllows(others, j.Def, defs.OverlapOf(j.Def), lane) ||
 		(lane == index.LaneBackfill && j.Backfills-j.BackfillsWaiting > uint64(x.Parallel))
 }
 

@@ -2,7 +2,6 @@ package life
 
 import (
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
@@ -85,7 +84,7 @@ func FirstInLane(tx *txn.Tx, uid uint64, lane string) uint64 {
 func enqueue(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	for oldest := headOfFullQueue(tx, j, x); oldest != 0; oldest = headOfFullQueue(tx, j, x) {
 		// x can be older than the whole queue if it was held, or has waited for other jobs.
-		isOldest := x.Id < oldest && tx.Has(feature.Rechecks)
+		isOldest := x.Id < oldest
 		if j.Def.Job.QueueKeep == job.QueueKeepFirst || isOldest {
 			reportLostWork(tx, x, x, execution.ReasonQueueFull)
 			skipForQueue(tx, j, x, oldestOpen(tx, j))

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
@@ -33,7 +32,7 @@ func Release(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 
 // waive records in an execution's waiver the jobs that it waits for now, and the holds that are in force for its job.
 func waive(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
-	if !tx.Has(feature.Rechecks) || tx.Knob("release-for-good") {
+	if tx.Knob("release-for-good") {
 		return
 	}
 	x.Waiver = cmp.Or(x.Waiver, &orrerypb.Waiver{})

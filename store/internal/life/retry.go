@@ -2,7 +2,6 @@ package life
 
 import (
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -92,9 +91,7 @@ func requeue(tx *txn.Tx, x *txn.Execution, since int64) {
 		x.Refusals = max(x.Refusals, slot.Refusals)
 	}
 	x.Slots = nil
-	if tx.Has(feature.Holds) {
-		moveToCurrentVersion(tx, j, x)
-	}
+	moveToCurrentVersion(tx, j, x)
 	x.Ready = true
 	if attempts.TooLate(tx, x, attempts.WhenQueued) {
 		SkipLate(tx, x)

@@ -2,7 +2,6 @@ package life
 
 import (
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -19,7 +18,7 @@ import (
 // or gives it up. paused says that a member is only paused. strand ignores an outdated report, and reports whether the
 // execution has changed.
 func strand(tx *txn.Tx, x *txn.Execution, slots []*orrerypb.SlotAssignment, paused bool) bool {
-	if !tx.Has(feature.Stranding) || !namesOpenSlots(x, slots) {
+	if !namesOpenSlots(x, slots) {
 		return false
 	}
 	giveUpAt := facts.AddCapped(facts.BackoffEnd(x.ExecutionRecord), int64(x.Def.Job.Retry.Patience()))
@@ -69,7 +68,7 @@ func isStranded(x *txn.Execution) bool {
 // endStranded closes the stranded executions of a job, if the overlap policy would otherwise keep a new execution in
 // the given lane from starting. It also closes those that wait only for late slots.
 func endStranded(tx *txn.Tx, j *txn.Job, lane string) {
-	if !tx.Has(feature.Stranding) || mayStartAnother(tx, j, lane) {
+	if mayStartAnother(tx, j, lane) {
 		return
 	}
 	for _, id := range load.OpenIDs(tx.KV, j.Uid) {

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/internal/work"
@@ -23,7 +22,7 @@ import (
 // handleUnplaced applies the leader's report that no member could take a ready execution, and reports whether the
 // execution has changed. A repeated report only matters once a due time has become too old to catch up.
 func handleUnplaced(tx *txn.Tx, x *txn.Execution) bool {
-	if !tx.Has(feature.Unplaced) || !x.Ready || facts.HasSlots(x.ExecutionRecord) {
+	if !x.Ready || facts.HasSlots(x.ExecutionRecord) {
 		return false
 	}
 	j, reported := tx.Job(x.Uid), isUnplaced(x)
@@ -42,15 +41,9 @@ func handleUnplaced(tx *txn.Tx, x *txn.Execution) bool {
 	return !reported
 }
 
-// unplacedPolicy returns the misfire policy for a job's due times that find no member. Before version 6 of the state,
-// the job's start_deadline and executor did not affect the policy.
+// unplacedPolicy returns the misfire policy for a job's due times that find no member.
 func unplacedPolicy(tx *txn.Tx, j *txn.Job) schedule.MisfirePolicy {
-	job := j.Def.Job
-	if !tx.State.Has(feature.Ungated) {
-		job.StartDeadline = 0
-		job.Executor = ""
-	}
-	return job.UnplacedPolicy(tx.State.Config())
+	return j.Def.Job.UnplacedPolicy(tx.State.Config())
 }
 
 // isUnplaced reports whether an open execution without slots is marked as having found no member in time.
@@ -140,7 +133,7 @@ func activeSerial(tx *txn.Tx, j *txn.Job) (found *txn.Execution) {
 //
 // In all other cases it returns nil, and also with overlap: replace, which cancels the blockers.
 func UnplacedBlocker(tx *txn.Tx, j *txn.Job, due *txn.Execution) (oldest *txn.Execution) {
-	if !tx.Has(feature.Unplaced) || !work.IsForDueTime(due.ExecutionRecord) || j.Def.Job.Overlap == job.OverlapReplace ||
+	if !work.IsForDueTime(due.ExecutionRecord) || j.Def.Job.Overlap == job.OverlapReplace ||
 		mayStartAnother(tx, j, index.LaneOf(due.ExecutionRecord)) {
 		return nil
 	}

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -49,7 +48,7 @@ func awaitJobs(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 // unmet. It reports whether x waits. If so, x gives up the turn that the overlap policy gave it, and the job's next
 // queued execution may start. Unlike a new execution in awaitJobs, x replaces no other waiter.
 func recheckWaitFor(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
-	if !tx.Has(feature.Rechecks) || tx.Knob("ask-wait-for-once") {
+	if tx.Knob("ask-wait-for-once") {
 		return false
 	}
 	x.WaitsFor = unmetWaits(tx, j, x)
@@ -69,7 +68,7 @@ func recheckWaitFor(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 // lack the required outcome on the execution's date, or will run again for that date. Within a backfill, only the
 // backfill's own jobs and outcomes count.
 func unmetWaits(tx *txn.Tx, j *txn.Job, x *txn.Execution) (names []string) {
-	if len(j.Def.Job.WaitFor) == 0 || x.Date == 0 || (waivesAll(x) && tx.Has(feature.Rechecks)) ||
+	if len(j.Def.Job.WaitFor) == 0 || x.Date == 0 || waivesAll(x) ||
 		gate.Of(gate.SourceOf(x.ExecutionRecord)).WaitFor == gate.Passes || tx.Knob("ignore-wait-for") {
 		return nil
 	}
@@ -111,7 +110,7 @@ func unmetWaits(tx *txn.Tx, j *txn.Job, x *txn.Execution) (names []string) {
 // is open, load may run again for that date, so report waits even if load has already succeeded once. When that
 // execution of extract ends, report must be rechecked, although its wait_for does not name extract.
 func ReviewWaitersOf(tx *txn.Tx, j *txn.Job, date int32) {
-	if tx.Meta.Awaiting == 0 || !tx.Has(feature.Holds) || j.Deleted || tx.Knob("never-release") {
+	if tx.Meta.Awaiting == 0 || j.Deleted || tx.Knob("never-release") {
 		return
 	}
 	for _, uid := range tx.Descendants(j, load.EdgeNeeds) {
@@ -140,9 +139,7 @@ func ReviewWaitsAfterEdit(tx *txn.Tx, j *txn.Job) {
 // wait_for is met, and otherwise records which jobs are still missing.
 func reviewWaits(tx *txn.Tx, uid uint64, prefix string) {
 	ids := records.AllIDs(tx.KV, prefix)
-	if tx.Has(feature.Holds) {
-		slices.Sort(ids) // oldest first; the index is ordered by date
-	}
+	slices.Sort(ids) // oldest first; the index is ordered by date
 	for _, id := range ids {
 		x := tx.Execution(id)
 		if x == nil || !facts.AwaitsJobs(x.ExecutionRecord) {
@@ -150,7 +147,7 @@ func reviewWaits(tx *txn.Tx, uid uint64, prefix string) {
 		}
 		j := tx.Job(uid)
 		switch names := unmetWaits(tx, j, x); {
-		case tx.Has(feature.Holds) && (j.Deleted || j.Over || (x.Backfill != 0 && x.Backfill == tx.StoppingBackfill)):
+		case j.Deleted || j.Over || (x.Backfill != 0 && x.Backfill == tx.StoppingBackfill):
 			// The waiter must not start: a caller is ending its job or its backfill.
 		case len(names) == 0:
 			endWait(tx, j, x)

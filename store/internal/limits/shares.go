@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -22,7 +21,7 @@ import (
 // added is the net change in each scope.
 func CheckJobLimit(tx *txn.Tx, created int64, added map[string]int64) *orrerypb.Answer {
 	all := int64(tx.State.JobCount()) + created
-	if !tx.Has(feature.JobLimit) || !teams.MayBeScarce(all, tx.State.MaxJobs) {
+	if !teams.MayBeScarce(all, tx.State.MaxJobs) {
 		return nil
 	}
 	if created > 0 && all > tx.State.MaxJobs {

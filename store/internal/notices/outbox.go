@@ -6,7 +6,6 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -107,13 +106,6 @@ func (o Outbox) Replace(n *orrerypb.Notification) {
 var Commands = []apply.Row[Outbox]{drainedCommand, recordToldCommand}
 
 var drainedCommand = apply.Declare(apply.Command[Outbox, *orrerypb.Drained]{
-	Since: feature.Basics,
-	Fields: func(command *orrerypb.Drained) feature.Feature {
-		if len(command.Settled) > 0 {
-			return feature.Positions
-		}
-		return 0
-	},
 	AdminOnly: true,
 	Apply:     Outbox.drained,
 	NoAudit:   apply.Internal,

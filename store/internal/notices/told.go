@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -18,7 +17,6 @@ import (
 const MaxTold = 200_000
 
 var recordToldCommand = apply.Declare(apply.Command[Outbox, *orrerypb.RecordTold]{
-	Since:     feature.Incidents,
 	AdminOnly: true,
 	Apply:     Outbox.recordTold,
 	NoAudit:   apply.Internal,

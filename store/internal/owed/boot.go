@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -30,7 +29,7 @@ func IsOfBoot(u *orrerypb.Undone) bool { return u.GetMember() != "" }
 // bootedMember returns the member whose boot has caused x, or "".
 func bootedMember(tx *txn.Tx, x *txn.Execution) string {
 	switch {
-	case execution.CauseKind(x.Cause) != execution.CauseBoot, !tx.Has(feature.BootFailures):
+	case execution.CauseKind(x.Cause) != execution.CauseBoot:
 		return ""
 	case len(x.Members) > 0:
 		return x.Members[0]

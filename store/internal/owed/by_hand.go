@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -73,7 +72,7 @@ func hasInputOf(run, x *txn.Execution) bool {
 
 // mayBeMadeUp reports whether a person's run can do work of the catch-up x.
 func mayBeMadeUp(tx *txn.Tx, x *txn.Execution) bool {
-	return x.Occurrence == 0 && !x.Elsewhere && tx.Has(feature.RunsByHand) && !tx.Knob("catch-up-beside-manual")
+	return x.Occurrence == 0 && !x.Elsewhere && !tx.Knob("catch-up-beside-manual")
 }
 
 // isRegularByHand reports whether a person has asked for x, or for the run that it retries, and x does all that a due
@@ -112,7 +111,7 @@ func countsEachDueTime(j *txn.Job, d *orrerypb.Decision) bool {
 // be too short for that.
 func noteByHand(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	wasOverdue := facts.IsDue(facts.NextDue(j.JobState), x.CreatedNs)
-	if !wasOverdue || !tx.Has(feature.RunsByHand) || !isRegularByHand(tx, x) || !hasDoneWork(tx, x) {
+	if !wasOverdue || !isRegularByHand(tx, x) || !hasDoneWork(tx, x) {
 		return
 	}
 	j.ByHand = append(j.ByHand, &orrerypb.SuccessByHand{Execution: x.Id, Date: x.Date, CreatedNs: x.CreatedNs})

@@ -6,29 +6,16 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/work"
-	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
-
-// formerDrops has the only reasons that leave work undone in a state without [feature.DroppedWork]. It never grows.
-var formerDrops = []execution.Reason{
-	execution.ReasonOverlap, execution.ReasonQueueFull, execution.ReasonReplaced, execution.ReasonPiledUp,
-	execution.ReasonUnmet, execution.ReasonUnapproved, execution.ReasonUser, execution.ReasonDisabled,
-	execution.ReasonEarly, execution.ReasonOver,
-	execution.ReasonRestored,
-}
 
 // isDropped reports whether an owed run was skipped or cancelled although its work is still wanted.
 func isDropped(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	isRegular := work.KeyOf(x) == work.Key{Date: x.Date} && !x.OwnDate
 	isDone := isRegular && hasSucceededOn(j.JobState, x.Date) && !isHalfRedone(x)
 	if !x.Owed || isDone {
-		return false
-	}
-	if !tx.Has(feature.DroppedWork) && !slices.Contains(formerDrops, execution.Reason(x.Reason)) {
 		return false
 	}
 	return !isLetGo(tx, j, x)
@@ -50,13 +37,11 @@ func isLetGo(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 		return x.Yields && !x.Missed && !work.HasStarted(x.ExecutionRecord)
 	case execution.ReasonDisabled:
 		// Disabling a side branch of a chain leaves no scheduled dates owed, unless the branch needs every date.
-		wasAskedFor := x.Subject != 0 || (x.OwnDate && tx.Has(feature.DroppedWork))
+		wasAskedFor := x.Subject != 0 || x.OwnDate
 		return !wasAskedFor && !IsDated(tx, j)
 	case execution.ReasonEarly, execution.ReasonOver:
 		// A job owes no dates before its start or after its expiry, and an ephemeral job owes no second success.
 		return x.Subject == 0 || j.Def.Job.Ephemeral
-	case execution.ReasonRestored: // an earlier state shows the work of a booking only as a held booking
-		return facts.BookingKeyOf(x.ExecutionRecord) != "" && !tx.Has(feature.RestoredWork)
 	}
 	return false
 }
@@ -68,9 +53,6 @@ func isGivenUp(tx *txn.Tx, x *txn.Execution) bool {
 	hasBegun := work.HasStarted(x.ExecutionRecord) || work.CancelledParent(x.ExecutionRecord) != nil
 	if x.Backfill == 0 {
 		return !hasBegun
-	}
-	if !tx.Has(feature.DroppedWork) {
-		return true
 	}
 	b := load.Backfill(tx.KV, x.Backfill)
 	cutsChain := b.GetCancelled() != nil && len(x.Parents) > 0
@@ -86,7 +68,7 @@ const frequentWithin = 12 * time.Hour
 //
 // A frequent job loses no regular work: if the run of 23:59 blocks that of 00:00, the run of 00:01 does the new date.
 func LosesWork(tx *txn.Tx, j *txn.Job, x, newcomer *txn.Execution) bool {
-	if !x.Owed || x.Cancelling != "" || !tx.Has(feature.DroppedWork) || (j.Def.Job.LatestOnly && newcomer.Id > x.Id) {
+	if !x.Owed || x.Cancelling != "" || (j.Def.Job.LatestOnly && newcomer.Id > x.Id) {
 		return false
 	}
 	if !hasOwnWork(x) && (x.Occurrence != 0 || hasSucceededOn(j.JobState, x.Date)) {

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
@@ -25,7 +24,7 @@ import (
 // settleItems compares the items of the closed execution x with those that other executions have left on the same
 // date, and removes the records that have nothing left.
 func settleItems(tx *txn.Tx, j *txn.Job, x *txn.Execution, settled *Settled) {
-	if !tx.Has(feature.Work) || (x.Progress.GetStarted() == 0 && !marksItems(x)) {
+	if x.Progress.GetStarted() == 0 && !marksItems(x) {
 		return
 	}
 	listed, awaited := recordsOnDate(tx, j, x), awaitedExecutions(tx, j, x)
@@ -235,7 +234,7 @@ func noteDoneElsewhere(old *txn.Execution, successes ...itemSuccess) {
 // x repairs.
 func NoteDoneMeanwhile(tx *txn.Tx, x *txn.Execution) {
 	old := ExecutionRecord(tx, x.Repairs)
-	if len(old.GetDoneElsewhere()) == 0 || x.Redoes || !tx.Has(feature.Work) {
+	if len(old.GetDoneElsewhere()) == 0 || x.Redoes {
 		return
 	}
 	isOwed := func(s items.State) bool { return s.Left() || s == items.Awaited }
@@ -308,7 +307,7 @@ func keepApart(tx *txn.Tx, j *txn.Job, x, old *txn.Execution, u *orrerypb.Undone
 // lacksItems reports whether the owed record u has items left that are not in the list of x. Members do not count: one
 // that is no longer in a roll has left the fleet.
 func lacksItems(tx *txn.Tx, x *txn.Execution, u *orrerypb.Undone) bool {
-	if !u.Owed || !tx.Has(feature.Work) || continuesWork(x, u) || !x.Progress.GetItems() {
+	if !u.Owed || continuesWork(x, u) || !x.Progress.GetItems() {
 		return false
 	}
 	old := ExecutionRecord(tx, u.Execution)

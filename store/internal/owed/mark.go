@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -19,13 +18,10 @@ import (
 // execution must already have its date, values, booking and backfill, and anything that it gets from [InheritWork].
 // The caller saves the execution.
 func Mark(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
-	if !tx.Has(feature.Owed) {
-		return
-	}
 	if x.Root == x.Id {
 		x.Subject = subjectOf(x)
 	}
-	if execution.CauseKind(x.Cause) == execution.CauseChain && tx.Has(feature.Work) && takesInput(x) {
+	if execution.CauseKind(x.Cause) == execution.CauseChain && takesInput(x) {
 		x.Origin = x.Root
 	}
 	x.OwnDate = x.OwnDate || x.Backfill != 0
@@ -44,7 +40,7 @@ func Mark(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 // MarkDueTime makes a new execution stand for its own due time, and not for its whole date. Call it before [Mark], if
 // each of the date's several due times counts.
 func MarkDueTime(tx *txn.Tx, x *txn.Execution) {
-	if tx.Has(feature.Work) && !x.Elsewhere {
+	if !x.Elsewhere {
 		x.Occurrence = x.DueNs
 	}
 }
@@ -142,7 +138,7 @@ type dateUse struct {
 // owes reports whether the job j owes a date. One success is enough for a date that is only read, so a job that runs
 // every minute owes nothing for a failure at 23:59.
 func (use dateUse) owes(tx *txn.Tx, j *txn.Job, date int32) bool {
-	return use.counts || (use.isRead && date != 0 && date != j.DoneDate && tx.Has(feature.ReadDates))
+	return use.counts || (use.isRead && date != 0 && date != j.DoneDate)
 }
 
 // useOfDates returns the zero value for a deleted job.
@@ -171,7 +167,7 @@ func hasDateSettings(j *txn.Job) bool {
 // passesItems reports whether a job takes its list of items from a parent job, or passes its own items on to a
 // dependent job. All runs of such a job are owed.
 func passesItems(tx *txn.Tx, j *txn.Job) bool {
-	if j.Deleted || !j.Def.Job.FansOut() || !tx.Has(feature.ItemRows) {
+	if j.Deleted || !j.Def.Job.FansOut() {
 		return false
 	}
 	if parent := tx.JobNamed(job.Followed(&j.Def.Job)); parent != nil && FollowsItemsOf(tx, j, parent, parent.Name) {
@@ -183,7 +179,7 @@ func passesItems(tx *txn.Tx, j *txn.Job) bool {
 // FollowsItemsOf reports whether j runs once for each item of parent. name is what j's definition calls the parent,
 // which differs from parent.Name during a rename.
 func FollowsItemsOf(tx *txn.Tx, j, parent *txn.Job, name string) bool {
-	return tx.Has(feature.ItemRows) && job.Followed(&j.Def.Job) == name && parent.Def.Job.FansOut()
+	return job.Followed(&j.Def.Job) == name && parent.Def.Job.FansOut()
 }
 
 // FollowersOf returns the uids of the dependent jobs whose definitions ask to run for each item of j. It does not

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -69,7 +68,7 @@ func leftOutSince(tx *txn.Tx, j *txn.Job, x *txn.Execution) int64 {
 // settleMembers takes the members on which the closed execution x has succeeded off the lists of other executions for
 // the same work, as after `job run --item web3`. It removes the records that have no member left.
 func settleMembers(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
-	if !tx.Has(feature.LackingMembers) || x.Progress != nil {
+	if x.Progress != nil {
 		return
 	}
 	if x.PartOfList && len(x.Members) > 0 { // there is no record if every absence was expected

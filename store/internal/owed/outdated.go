@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -18,7 +17,7 @@ import (
 // "on: always" runs when its parent fails, and not again after the repair. It may send mail, so a person decides whether
 // to redo it. Call TrackOutdated when nothing in the tree is open.
 func TrackOutdated(tx *txn.Tx, tree *orrerypb.TreeRecord) {
-	if !tree.Repaired || !tx.Has(feature.Redo) {
+	if !tree.Repaired {
 		return
 	}
 	isAlways := func(n job.Need) bool { return n.On == job.NeedAlways }

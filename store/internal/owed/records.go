@@ -210,7 +210,7 @@ func countDropped(tx *txn.Tx, j *txn.Job) {
 // no undone record, the last trace of the failure is about to vanish, so the job counts it as dropped work. The caller
 // saves the job.
 func CountForgottenBooking(tx *txn.Tx, j *txn.Job, key string) {
-	if !j.UndoneKnown || j.Deleted || j.BookingsFailed == 0 {
+	if j.Deleted || j.BookingsFailed == 0 {
 		return
 	}
 	b := load.Booking(tx.KV, j.Uid, key)
@@ -232,3 +232,12 @@ func IsFailedBooking(t *kv.Tx, uid uint64, u *orrerypb.Undone) bool {
 // HasOpenFailure reports whether a booking's run has failed or was lost, and nobody has dismissed the failure. b may
 // be nil.
 func HasOpenFailure(b *orrerypb.Booking) bool { return facts.IsFailure(b.GetOutcome()) && !b.Dismissed }
+
+// ExecutionRecord returns the record of an execution as the transaction sees it, or nil if the state has no such
+// execution.
+func ExecutionRecord(tx *txn.Tx, id uint64) *orrerypb.ExecutionRecord {
+	if x := tx.Execution(id); x != nil {
+		return x.ExecutionRecord
+	}
+	return nil
+}

@@ -1,7 +1,6 @@
 package owed
 
 import (
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
@@ -9,5 +8,5 @@ import (
 // x is owed for its own values or a chosen date, or a person has started its chain.
 func IsRequested(tx *txn.Tx, x *txn.Execution) bool {
 	isOwn := KeepsTurn(tx, x) && (x.Subject != 0 || x.OwnDate)
-	return isOwn || (tx.Has(feature.DroppedWork) && isAskedFor(tx, x))
+	return isOwn || isAskedFor(tx, x)
 }

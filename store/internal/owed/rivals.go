@@ -3,7 +3,6 @@ package owed
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
@@ -20,8 +19,7 @@ import (
 // holds for owed runs that a parent job has started, except in backfills, which have their own rules. It does not
 // hold for a run that is owed only because a command reads its date.
 func KeepsTurn(tx *txn.Tx, x *txn.Execution) bool {
-	return x.Owed && !x.Yields && gate.SourceOf(x.ExecutionRecord) == gate.Chain &&
-		tx.Has(feature.OwedWaits) && !tx.Knob("drop-owed")
+	return x.Owed && !x.Yields && gate.SourceOf(x.ExecutionRecord) == gate.Chain && !tx.Knob("drop-owed")
 }
 
 // AreRivals reports whether one of two executions of a job may be dropped in favour of the other: either both are for

@@ -26,7 +26,7 @@ func (all Standings) SettledDates(backfill, uid uint64) []int32 {
 		}
 	}
 	// Without its execution, a failure is settled if its record is gone. A cancelled date has never had a record.
-	hadRecords := l.job.UndoneKnown && l.job.UndoneDropped == 0 && parts[i].Cancelled+parts[i].Skipped == 0
+	hadRecords := l.job.UndoneDropped == 0 && parts[i].Cancelled+parts[i].Skipped == 0
 	return slices.DeleteFunc(slices.Clone(parts[i].FailedDates), func(date int32) bool {
 		if left, isKept := isLeft[date]; isKept {
 			return left

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
@@ -33,7 +32,7 @@ func (all Standings) OfRun(uid uint64, command *orrerypb.Manual) *orrerypb.Stand
 		Cause: uint32(execution.CauseManual), Date: command.Date, OwnDate: command.OwnDate, Given: command.Values,
 	}}
 	run.Subject = subjectOf(run)
-	policy := defs.OverlapOf(l.def, l.State.Has(feature.JobEnds))
+	policy := defs.OverlapOf(l.def)
 	if defs.IsDkronCompatible(l.def) {
 		policy = job.OverlapAllow // its manual runs ignore the policy
 	}
@@ -46,7 +45,7 @@ func (all Standings) OfRun(uid uint64, command *orrerypb.Manual) *orrerypb.Stand
 		if len(command.Items) > 0 && open.Progress == nil && facts.HasSlots(open) {
 			takesOver = false // a run for some members takes over only from a roll
 		}
-		replaces := len(command.Items) == 0 && l.State.Has(feature.RunsByHand) && isReplacedBy(open, run)
+		replaces := len(command.Items) == 0 && isReplacedBy(open, run)
 		replaces = replaces || (policy == job.OverlapReplace && waitsForMember(open) && !takesOver)
 		return &orrerypb.Standing{State: string(work.UnderWay), By: open.Id, TakesOver: takesOver, Replaces: replaces}
 	}

@@ -68,7 +68,7 @@ func (l *lookup) stateOf(old *txn.Execution, names []string) (work.State, uint64
 		return work.Done, success
 	}
 	wasListed := facts.IsFailure(x.Outcome) || x.Missed || MissesMembers(x)
-	isForgotten := !l.job.UndoneKnown || l.job.UndoneDropped > 0 || l.hasFailedBooking(x)
+	isForgotten := l.job.UndoneDropped > 0 || l.hasFailedBooking(x)
 	if x.Owed && wasListed && !isForgotten {
 		return work.Done, 0
 	}

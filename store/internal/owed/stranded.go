@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -125,7 +124,7 @@ func handOnToJoins(tx *txn.Tx, j *txn.Job, u *orrerypb.Undone, chained bool) {
 // Such a record is not shown while its chain is running. If the job runs in the chain after all, its success removes
 // the record as usual.
 func TrackEditedNeeds(tx *txn.Tx, j *txn.Job, former *defs.Definition) {
-	if former == nil || !tx.Has(feature.Owed) || former.Job.Disabled {
+	if former == nil || former.Job.Disabled {
 		return
 	}
 	if !job.ChangesNeeds(&former.Job, &j.Def.Job, tx.WasRenamed) {
@@ -175,7 +174,6 @@ func addStrandedRecord(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 		u.Booking = ""
 		u.Values = nil
 	}
-	MigrateJob(tx, j)
 	mergeRecord(tx, j, u)
 	history.Trim(tx, j)
 }

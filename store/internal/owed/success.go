@@ -4,7 +4,6 @@ import (
 	"cmp"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -50,7 +49,7 @@ func trackSuccess(tx *txn.Tx, j *txn.Job, x *txn.Execution, settled *Settled) {
 // lasts as long as the execution can be retried. Tuesday's backup only makes Monday's needless, which is not noted.
 func noteDone(tx *txn.Tx, x *txn.Execution, u *orrerypb.Undone) {
 	old := tx.Execution(u.Execution)
-	if old != nil && old.Date == x.Date && !continuesWork(x, u) && tx.Has(feature.Work) {
+	if old != nil && old.Date == x.Date && !continuesWork(x, u) {
 		old.DoneBy = x.Id
 		tx.SaveExecution(old)
 	}
@@ -60,7 +59,7 @@ func noteDone(tx *txn.Tx, x *txn.Execution, u *orrerypb.Undone) {
 func settle(tx *txn.Tx, j *txn.Job, x *txn.Execution, u *orrerypb.Undone, settled *Settled) {
 	settled.Any = settled.Any || u.Behind == 0
 	isBooking := IsFailedBooking(tx.KV, j.Uid, u) || IsHeldBooking(tx.KV, j.Uid, u)
-	if tx.Has(feature.Work) && u.Subject != x.Subject && isBooking {
+	if u.Subject != x.Subject && isBooking {
 		settled.Bookings = append(settled.Bookings, u.Booking)
 	}
 	RemoveUndone(tx, j, WorkKeyOf(u))
@@ -71,7 +70,7 @@ func settle(tx *txn.Tx, j *txn.Job, x *txn.Execution, u *orrerypb.Undone, settle
 // for with x. An example is `job run load -p file=a.csv`, after the run that got this file from its parent has failed.
 // The result is nil if there is no such record.
 func recordByInput(tx *txn.Tx, j *txn.Job, x *txn.Execution) *orrerypb.Undone {
-	if j.Undone == 0 || !tx.Has(feature.Work) || items.HasRows(x.ExecutionRecord) || !isAskedFor(tx, x) {
+	if j.Undone == 0 || items.HasRows(x.ExecutionRecord) || !isAskedFor(tx, x) {
 		return nil
 	}
 	return oldestWithInput(tx.KV, j.JobState, x)
@@ -176,5 +175,5 @@ func listsDate(tx *txn.Tx, j *txn.Job, date int32) bool {
 // LeavesDateOwed reports whether the success x must not count as its job's outcome for the date. That is so if x had
 // values of its own, such as one customer, while the date's regular work is undone.
 func LeavesDateOwed(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
-	return x.Outcome == uint32(execution.OutcomeSucceeded) && x.Subject != 0 && tx.Has(feature.Work) && listsDate(tx, j, x.Date)
+	return x.Outcome == uint32(execution.OutcomeSucceeded) && x.Subject != 0 && listsDate(tx, j, x.Date)
 }

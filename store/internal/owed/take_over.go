@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -23,7 +22,7 @@ import (
 // RetryingSameWork returns the older open executions that may try the work of the new execution x again: those that have
 // automatic retries, and the repairs that have not started. It returns none unless a person has started the chain of x.
 func RetryingSameWork(tx *txn.Tx, x *txn.Execution) (all []*txn.Execution) {
-	if tx.Job(x.Uid).Open < 2 || x.Repairs != 0 || !tx.Has(feature.TakenRetries) || !isAskedFor(tx, x) {
+	if tx.Job(x.Uid).Open < 2 || x.Repairs != 0 || !isAskedFor(tx, x) {
 		return nil
 	}
 	for _, id := range firstOpenIDs(tx.KV, x.Uid) {
@@ -40,7 +39,7 @@ func RetryingSameWork(tx *txn.Tx, x *txn.Execution) (all []*txn.Execution) {
 // ReplacedDueTime returns the latest execution for a due time that only waits for a member, and whose work the new
 // manual execution x does. It returns nil if there is none. As after a pause, one run makes up for one due time.
 func ReplacedDueTime(tx *txn.Tx, x *txn.Execution) (latest *txn.Execution) {
-	if tx.Job(x.Uid).Open < 2 || execution.CauseKind(x.Cause) != execution.CauseManual || !tx.Has(feature.RunsByHand) {
+	if tx.Job(x.Uid).Open < 2 || execution.CauseKind(x.Cause) != execution.CauseManual {
 		return nil
 	}
 	for _, id := range slices.Sorted(slices.Values(firstOpenIDs(tx.KV, x.Uid))) {
@@ -60,7 +59,7 @@ func ReplacedDueTime(tx *txn.Tx, x *txn.Execution) (latest *txn.Execution) {
 func StandsInFor(tx *txn.Tx, x, old *txn.Execution) bool {
 	isNewByHand := execution.CauseKind(x.Cause) == execution.CauseManual && x.CreatedNs == tx.At
 	isRegular := work.IsForDueTime(old.ExecutionRecord) || execution.CauseKind(old.Cause) == execution.CauseChain
-	return isNewByHand && isRegular && tx.Has(feature.RunsByHand) && mayStandIn(x, old.ExecutionRecord)
+	return isNewByHand && isRegular && mayStandIn(x, old.ExecutionRecord)
 }
 
 // DropsDueTime reports whether a due time is missed if x ends for a reason: x stands in for that due time, and a person
@@ -125,7 +124,7 @@ func doesSameWork(tx *txn.Tx, x, old *txn.Execution) bool {
 // MeantToRepeat returns the manual executions that have not started, do the same work as x, and were created after an
 // attempt of x was lost at lostNs. The oldest comes first.
 func MeantToRepeat(tx *txn.Tx, x *txn.Execution, lostNs int64) (all []*txn.Execution) {
-	if execution.CauseKind(x.Cause) == execution.CauseBoot || !tx.Has(feature.TakenRetries) {
+	if execution.CauseKind(x.Cause) == execution.CauseBoot {
 		return nil
 	}
 	for _, id := range slices.Sorted(slices.Values(firstOpenIDs(tx.KV, x.Uid))) {
@@ -158,7 +157,7 @@ func NoteTakenOver(tx *txn.Tx, x *txn.Execution) {
 	if id != 0 && ExecutionRecord(tx, id).GetOutcome() == uint32(execution.OutcomeSucceeded) {
 		x.DoneBy = id
 	}
-	if x.Progress == nil || facts.IsReopened(x.ExecutionRecord) || !tx.Has(feature.TakenRetries) {
+	if x.Progress == nil || facts.IsReopened(x.ExecutionRecord) {
 		return
 	}
 	takers := map[uint64]itemRun{}

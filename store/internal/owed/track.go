@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -32,7 +31,7 @@ type Settled struct {
 // Call Track after adding the execution to the history, and before trimming the history: Track decides which runs must
 // be kept for a repair.
 func Track(tx *txn.Tx, j *txn.Job, x *txn.Execution) (settled Settled) {
-	if !tx.Has(feature.Owed) || j.Deleted || facts.IsWithdrawn(x.ExecutionRecord) {
+	if j.Deleted || facts.IsWithdrawn(x.ExecutionRecord) {
 		return settled
 	}
 	settleItems(tx, j, x, &settled)
@@ -60,7 +59,7 @@ func Track(tx *txn.Tx, j *txn.Job, x *txn.Execution) (settled Settled) {
 
 // isMiss reports whether an execution has ended without running its work, and counts as missed even if it is not owed.
 func isMiss(tx *txn.Tx, x *txn.Execution) bool {
-	isInDoubt := x.Reason == string(execution.ReasonRestored) && tx.Has(feature.RestoredWork)
+	isInDoubt := x.Reason == string(execution.ReasonRestored)
 	return x.Missed && (x.Outcome == uint32(execution.OutcomeSkipped) || isInDoubt)
 }
 
@@ -68,7 +67,7 @@ func isMiss(tx *txn.Tx, x *txn.Execution) bool {
 // the single execution that stands for the whole range. After an outage of three days, a daily job thus owes three
 // dates. Dates that have succeeded or are already owed are left out, and so are jobs that run elsewhere.
 func TrackSkippedDates(tx *txn.Tx, j *txn.Job, gap *txn.Execution, dates []int32) {
-	if len(dates) == 0 || gap.Elsewhere || !tx.Has(feature.Owed) {
+	if len(dates) == 0 || gap.Elsewhere {
 		return
 	}
 	use := useOfDates(tx, j)
@@ -122,7 +121,7 @@ func newRecord(tx *txn.Tx, j *txn.Job, x *txn.Execution) *orrerypb.Undone {
 	if u.Missed {
 		u.SinceNs = min(cmp.Or(x.DueNs, x.CreatedNs), tx.At)
 	}
-	if tx.Has(feature.Work) && !isForSomeMembers(x) { // equal values do not make that the work of all members
+	if !isForSomeMembers(x) { // equal values do not make that the work of all members
 		u.Input = inputOf(x)
 	}
 	if x.Subject == 0 {
@@ -188,7 +187,7 @@ func advanceRecord(tx *txn.Tx, j *txn.Job, x *txn.Execution, former *orrerypb.Un
 	u.SinceNs = former.SinceNs
 	u.Booking = former.Booking
 	u.Member = former.Member
-	isCorrected := tx.Has(feature.Work) && work.HasStarted(x.ExecutionRecord) && x.SharedGiven == nil && !u.Chained
+	isCorrected := work.HasStarted(x.ExecutionRecord) && x.SharedGiven == nil && !u.Chained
 	if !isCorrected || u.Values == nil {
 		u.Values = cmp.Or(former.Values, u.Values)
 	}

@@ -1,10 +1,10 @@
 package reads
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
 	"github.com/orrery-scheduler/orrery/store/internal/history"
@@ -54,17 +54,10 @@ func completeSince(q txn.Query, req *orrerypb.ListExecutionsRequest) int64 {
 func cutOf(q txn.Query, name string) *orrerypb.HistoryCut {
 	switch uid, found := q.VisibleUID(name); {
 	case found:
-		j := load.Job(q.KV, uid)
-		if j.Cut != nil {
-			return j.Cut
-		}
-		execution := func(id uint64) *orrerypb.ExecutionRecord { return load.Execution(q.KV, id) }
-		return history.PresumedCut(q.KV, j, q.State.Definition(q.KV, uid, j.Version), execution)
+		return cmp.Or(load.Job(q.KV, uid).Cut, new(orrerypb.HistoryCut))
 	case name != "":
 		return nil
-	case !q.State.Has(feature.KeptByAge):
-		return history.PresumedClusterCut(q.State)
-	case q.SeesAll(), !q.State.Has(feature.ArchiveGaps):
+	case q.SeesAll():
 		return q.State.Meta.Cut
 	}
 	all, one := q.State.Meta.UnownedCut, new(orrerypb.HistoryCut)

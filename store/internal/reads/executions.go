@@ -98,9 +98,6 @@ type eachExecution func(descending bool, fn func(x *lazy.Execution) bool)
 
 // executionsOf returns an iterator over the executions that a request is about, before its filters, and their number.
 // The iterator is nil if the request lists the ids itself.
-//
-// For a list of all jobs without skips, total may be too high: skips from before version 3 enter the index of skips
-// only when their job runs again.
 func executionsOf(q txn.Query, req *orrerypb.ListExecutionsRequest) (each eachExecution, total int, err error) {
 	switch {
 	case len(req.Part.GetIds()) > 0:

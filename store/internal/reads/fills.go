@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/access"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/audit"
@@ -99,10 +98,8 @@ func fullTables(q txn.Query) []*orrerypb.Fill {
 			},
 		),
 	)
-	if s.Has(feature.JobLimit) {
-		fillFor := func(scope string) teams.Fill { return limits.JobFill(s, scope) }
-		all = append(all, refusing(q, limits.TableJobs, rows(records.Names.Prefix), s.MaxJobs, fillFor)...)
-	}
+	fillFor := func(scope string) teams.Fill { return limits.JobFill(s, scope) }
+	all = append(all, refusing(q, limits.TableJobs, rows(records.Names.Prefix), s.MaxJobs, fillFor)...)
 	for _, kind := range slices.Sorted(maps.Keys(limits.MaxNamed)) {
 		limit := int64(limits.MaxNamed[kind])
 		all = append(all, refusing(

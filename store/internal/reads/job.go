@@ -7,8 +7,6 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
-	"github.com/orrery-scheduler/orrery/store/internal/chains"
-	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -31,12 +29,9 @@ func getJob(q txn.Query, req *orrerypb.GetJobRequest, r *orrerypb.Response) erro
 	if oldest := view.State.Oldest; req.GetFormer() && oldest != 0 {
 		for _, version := range slices.Backward(catalog.KeptVersions(q.KV, uid, oldest, view.State.Version-1)) {
 			if record := load.Definition(q.KV, uid, version); q.Sees(facts.ScopeOfJob(record.GetJob())) {
-				view.Former = append(view.Former, q.State.WithInferredRules(q.KV, record))
+				view.Former = append(view.Former, record)
 			}
 		}
-	}
-	if req.GetFormer() { // the requests that explain why a job does not run set Former, and need this too
-		view.Needs = uint64(chains.RequiredFeaturesOfJob(q.State, q.KV, view.State))
 	}
 	r.Jobs = []*orrerypb.JobView{view}
 	return nil
@@ -67,11 +62,7 @@ func viewOf(j *lazy.Job) *orrerypb.JobView {
 		record := new(orrerypb.JobRecord)
 		q.KV.Spend(kv.WorkOfDecoding(j.Definition))
 		records.Decode(j.Definition, record)
-		v.Record = q.State.WithInferredRules(q.KV, record)
-	}
-	if v.Record.DatesMoved {
-		def := q.State.WithSchedule(q.KV, j.UID, v.State.Version)
-		v.Record = defs.FinishingMonth(q.State.Catalog, def, v.State).Record
+		v.Record = record
 	}
 	if q.State.KV.Count(records.Edges.Prefix) == 0 {
 		return v

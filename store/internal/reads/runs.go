@@ -52,8 +52,7 @@ func runsOfJob(j *lazy.Job, latest int) *orrerypb.JobRuns {
 		if past == latest {
 			return false
 		}
-		// Before version 3, skipped executions were also put into the index of runs.
-		if x := (&lazy.Execution{Query: j.Query, ID: records.LastNumber(key)}); !isSkipped(x) && x.Visible() {
+		if x := (&lazy.Execution{Query: j.Query, ID: records.LastNumber(key)}); x.Visible() {
 			all.Runs = append(all.Runs, summarizeRun(x))
 			past++
 		}

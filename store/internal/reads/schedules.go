@@ -85,7 +85,6 @@ type grouping struct {
 type timingGroups struct {
 	draws    schedule.Draws // the values that the schedule derives from a job's name
 	anchored bool           // the schedule counts from a job's creation
-	byRules  bool           // the due times may depend on which release's rules a job follows
 	plain    *scheduleGroup // the group of the jobs whose variant is empty
 	variants map[string]*scheduleGroup
 }
@@ -173,7 +172,6 @@ func (g *grouping) groupOf(j *lazy.Job, name string) *scheduleGroup {
 // newTiming examines the first job with a new timing, to learn in which ways jobs with that timing can differ.
 func (g *grouping) newTiming(j *lazy.Job) *timingGroups {
 	alike := new(timingGroups)
-	alike.byRules = cache.HasForDate(j.JobRow)
 	shared, anchored := schedule.Shared(schedule.Spec{Text: j.Text(field.JobSchedule), Name: j.Name()})
 	alike.anchored = anchored
 	if shared.Name != "" {
@@ -191,10 +189,6 @@ func (g *grouping) variantOf(alike *timingGroups, j *lazy.Job, name string) []by
 	variant := alike.draws.Append(g.variant[:0], name)
 	if alike.anchored {
 		variant = binary.AppendUvarint(variant, peek.Number(j.Definition, field.RecordCreated)/uint64(time.Second))
-	}
-	if alike.byRules {
-		g.KV.Spend(kv.WorkOfDecoding(j.Definition))
-		variant = append(variant, byte(g.timingRecord(j.JobRow).Job.Rules))
 	}
 	for _, pattern := range g.patterns {
 		variant = append(variant, pick.If[byte](matchesName(pattern, name), 1, 0))
@@ -224,10 +218,5 @@ func (g *grouping) timingRecord(row cache.JobRow) *orrerypb.JobRecord {
 	records.Decode(peek.Only(name, cache.TimingFields), record.Job)
 	record.Job.Name = peek.Bytes(name, field.JobName)
 	record.CreatedNs = int64(peek.Number(row.Definition, field.RecordCreated))
-	if cache.HasForDate(row) && job.CountsWorkingDates(wire.ToJob(record.Job)) {
-		whole := new(orrerypb.JobRecord)
-		records.Decode(row.Definition, whole)
-		record.Job.Rules = uint32(g.State.RulesOf(whole))
-	}
 	return record
 }

@@ -25,8 +25,8 @@ import (
 // getStatus fills r with the cluster's settings, pauses and version, and with the optional reports that the request
 // asks for.
 func getStatus(q txn.Query, req *orrerypb.StatusRequest, r *orrerypb.Response) {
-	if req.GetDropped() {
-		r.Dropped = upgrade.ReportDropped(q)
+	if req.GetUpgradeNotes() {
+		r.UpgradeNotes, r.MoreUpgradeNotes = upgrade.Notes(q)
 	}
 	if req.GetKnownProblems() && q.SeesAll() {
 		r.KnownProblems = alerts.KnownProblems(q.KV)

@@ -12,7 +12,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 )
@@ -40,7 +39,7 @@ type Space struct {
 var (
 	// Meta has the settings and counters.
 	Meta = Single{declare(Space{
-		Prefix: snapshotfile.MetaKey, Record: (*orrerypb.StateMeta)(nil),
+		Prefix: "meta", Record: (*orrerypb.StateMeta)(nil),
 		Restore: named(FromBoth, settingsSubject),
 	})}
 
@@ -183,9 +182,9 @@ var (
 		Restore: unnamed(FromBoth, "the plan names their jobs"),
 	})}
 
-	// Dropped has the confirmed writes that the replay of an old log has lost, by the name of their job.
-	Dropped = ByName{declare(Space{
-		Prefix: "dropped/", Record: (*orrerypb.DroppedWrite)(nil),
+	// UpgradeNotes says how a conversion has changed what jobs do, by the name of each job.
+	UpgradeNotes = ByName{declare(Space{
+		Prefix: "upgraded/", Record: (*orrerypb.UpgradeNote)(nil),
 		Restore: unnamed(FromSnapshot, "status lists them"),
 	})}
 
@@ -212,9 +211,6 @@ var (
 
 	// Due is the Scheduler's heap: jobs by their next due time, or by the end of their pause.
 	Due = ByTime{declare(Space{Prefix: "due/", Derived: true, Bundled: true})}
-
-	// Expiries has jobs by when they are to be deleted. It is empty from version 3 on.
-	Expiries = ByTime{declare(Space{Prefix: "expiry/", Derived: true})}
 )
 
 // Executions. Unless a space says otherwise, its ids are theirs, and its owners are the uids of their jobs.
@@ -288,7 +284,7 @@ var (
 	// Closed has the closed executions of all jobs, by their end. Each is also in one of the next four spaces.
 	Closed = ByTime{declare(Space{Prefix: "closed/", Derived: true, Bundled: true})}
 
-	// Runs has the latest runs of each job. Before version 3, it has the skips too.
+	// Runs has the latest runs of each job.
 	Runs = ByOwner{declare(Space{Prefix: "past/", Derived: true, Bundled: true})}
 
 	// Skips has the latest skips of each job.

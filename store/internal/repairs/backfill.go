@@ -7,7 +7,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -92,10 +91,10 @@ func StartInBackfill(tx *txn.Tx, id uint64, request *orrerypb.StartBackfillReque
 	for _, broken := range request.Repairs {
 		old := tx.Execution(broken)
 		x := chains.NewRepair(tx, old)
-		if request.Corrects && tx.Has(feature.Work) {
+		if request.Corrects {
 			correct(x, request.Values)
 		}
-		if request.Finishes && tx.Has(feature.Work) {
+		if request.Finishes {
 			keepCorrections(tx, x, old, pick.If(request.Corrects, request.Values, nil))
 		}
 		tx.NoteAffected(old)
@@ -114,7 +113,7 @@ func StartInBackfill(tx *txn.Tx, id uint64, request *orrerypb.StartBackfillReque
 // key, so it would leave that work listed, and a retry would then repeat it with the old values. old may be nil. Work
 // that the author may not dismiss stays.
 func dismissReplaced(tx *txn.Tx, old *txn.Execution) {
-	if old == nil || !tx.Has(feature.Work) || tx.Job(old.Uid).Deleted {
+	if old == nil || tx.Job(old.Uid).Deleted {
 		return
 	}
 	command := &orrerypb.Dismiss{Job: tx.Job(old.Uid).Name, Execution: old.Id}

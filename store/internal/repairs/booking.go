@@ -6,7 +6,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -30,7 +29,7 @@ func LastRunOfBooking(tx *txn.Tx, command *orrerypb.Repair) (*txn.Execution, *or
 	switch {
 	case b == nil:
 		return nil, apply.Refuse(check.NotFound, "%v", answers.NoBooking(j.Name, key))
-	case b.Held && tx.Has(feature.RestoredWork) && tx.Execution(b.Continues) != nil:
+	case b.Held && tx.Execution(b.Continues) != nil:
 		return tx.Execution(b.Continues), nil
 	case b.Held:
 		return nil, apply.Refuse(check.Conflict, "booking %q is held by a restore; release it to run it", key)
@@ -73,7 +72,7 @@ func checkRoleOnLastRun(tx *txn.Tx, command *orrerypb.Repair) error {
 // succeededBeforeRestore reports whether a restore has cancelled x although the booking of x records a success. The
 // work was done and only the execution's end was lost, so a retry would do the work twice.
 func succeededBeforeRestore(tx *txn.Tx, x *txn.Execution) bool {
-	if x.Reason != string(execution.ReasonRestored) || !tx.Has(feature.Restores) {
+	if x.Reason != string(execution.ReasonRestored) {
 		return false
 	}
 	_, b := bookings.OfRun(tx, x)

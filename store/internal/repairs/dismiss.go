@@ -7,7 +7,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -24,7 +23,6 @@ import (
 )
 
 var dismissCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Dismiss]{
-	Since: feature.Owed,
 	Permit: func(tx *txn.Tx, command *orrerypb.Dismiss) error {
 		return tx.CheckRoleOnJob(access.RoleRun, command.Job)
 	},
@@ -73,9 +71,6 @@ func dismiss(tx *txn.Tx, command *orrerypb.Dismiss) *orrerypb.Answer {
 			"execution %d is retrying the work of execution %d; wait for it, or cancel it first",
 			repair.Id, repair.Repairs)
 	}
-	// Undone work from an older version of the state has no records yet. They are written only after the checks above,
-	// because a refused command must change nothing.
-	owed.MigrateJob(tx, j)
 	d.apply(tx, j)
 	tx.EmitJob(j, &orrerypb.Event{
 		Kind:      event.Acknowledged,
@@ -90,7 +85,7 @@ func dismiss(tx *txn.Tx, command *orrerypb.Dismiss) *orrerypb.Answer {
 // a repair is doing it.
 func DismissAgain(tx *txn.Tx, j *txn.Job, execution uint64, date int32) {
 	d := dismissalOf(tx, j, &orrerypb.Dismiss{Execution: execution, Date: date})
-	if j.UndoneKnown && len(d.undone)+len(d.bookings) > 0 && openRepairOf(tx, j, d.undone) == nil {
+	if len(d.undone)+len(d.bookings) > 0 && openRepairOf(tx, j, d.undone) == nil {
 		d.apply(tx, j)
 	}
 }
@@ -124,10 +119,6 @@ func dismissalOf(tx *txn.Tx, j *txn.Job, command *orrerypb.Dismiss) (d dismissal
 	d.dropped = j.UndoneDropped > 0 && selects(0, 0)
 	d.late = j.Late != nil && selects(0, j.Late.Date)
 	all := owed.AllUndone(tx.KV, j.JobState)
-	if !j.UndoneKnown {
-		recordOf := func(id uint64) *orrerypb.ExecutionRecord { return owed.ExecutionRecord(tx, id) }
-		all = owed.InferUndone(tx.KV, j.JobState, recordOf)
-	}
 	for _, u := range all {
 		if selects(cmp.Or(u.Execution, u.Behind), u.Date) {
 			d.undone = append(d.undone, u)
@@ -136,9 +127,7 @@ func dismissalOf(tx *txn.Tx, j *txn.Job, command *orrerypb.Dismiss) (d dismissal
 		}
 	}
 	indices := []records.ByOwnerAndTime{records.FailedBookings}
-	if tx.Has(feature.RestoredWork) {
-		indices = append(indices, records.HeldBookings)
-	}
+	indices = append(indices, records.HeldBookings)
 	for _, index := range indices {
 		tx.KV.Scan(index.Of(j.Uid), "", func(row, _ string) bool {
 			_, _, key := index.Split(row)

@@ -6,7 +6,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -20,7 +19,7 @@ import (
 
 // hasIntent reports whether a command is a retry whose intent the state checks.
 func hasIntent(tx *txn.Tx, command *orrerypb.Repair) bool {
-	return work.Intent(command.Intent) != work.Unchecked && !command.Done && tx.Has(feature.Work)
+	return work.Intent(command.Intent) != work.Unchecked && !command.Done
 }
 
 // query returns a view of the state that includes the changes of this transaction, with the author's rights.

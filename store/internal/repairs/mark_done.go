@@ -7,7 +7,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/job"
@@ -29,14 +28,10 @@ func markDone(tx *txn.Tx, x, old *txn.Execution, command *orrerypb.Repair) {
 	x.Rerun = nil
 	x.Carried = nil
 	x.Results, x.SealedResults = MarkedResults(old.ExecutionRecord, command)
-	if tx.Has(feature.CurrentValues) {
-		x.Outputs = nil
-		chains.MarkPartial(tx, x, old.ExecutionRecord, command.Results)
-	}
-	if tx.Has(feature.ItemRows) {
-		// The repair runs nowhere, so a dependent job with member_of goes to the member on which old ran.
-		x.RanOn = chains.RanOn(old.ExecutionRecord)
-	}
+	x.Outputs = nil
+	chains.MarkPartial(tx, x, old.ExecutionRecord, command.Results)
+	// The repair runs nowhere, so a dependent job with member_of goes to the member on which old ran.
+	x.RanOn = chains.RanOn(old.ExecutionRecord)
 	if len(x.Others) > 0 {
 		markAllRows(x, old.ExecutionRecord, command)
 	}
@@ -79,7 +74,7 @@ func markItems(tx *txn.Tx, x, old *txn.Execution, rows []*orrerypb.ItemRow, comm
 	attempts.AdoptPlan(x, chains.PlanRows(x, x.Others), x.OfMembers)
 	x.Progress.Stopped = old.Progress.GetStopped() && x.Progress.Left > 0
 	tx.EmitCreated(x)
-	if old.Reason == string(execution.ReasonRestored) && x.Progress.Left > 0 && tx.Has(feature.RestoredWork) {
+	if old.Reason == string(execution.ReasonRestored) && x.Progress.Left > 0 {
 		life.SkipInDoubt(tx, tx.Job(x.Uid), x) // the other items have not failed
 		return
 	}
@@ -134,7 +129,7 @@ func bypassesApproval(tx *txn.Tx, j *txn.Job, old *txn.Execution) (asker *txn.Ex
 func checkMayBypass(tx *txn.Tx, old *txn.Execution) error {
 	j := tx.Job(old.Uid)
 	asker, bypasses := bypassesApproval(tx, j, old)
-	if !bypasses || !tx.Has(feature.Approvers) {
+	if !bypasses {
 		return nil
 	}
 	question := &orrerypb.Approval{Rule: j.Def.Record.Job.Approval, Barred: life.BarredApprovers(tx, j, cmp.Or(asker, old))}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
@@ -47,7 +46,7 @@ func redo(tx *txn.Tx, old *txn.Execution, command *orrerypb.Repair) *orrerypb.An
 // runAfterRedo returns the execution that has succeeded or failed in the place of the unrepaired failure x, or 0. Its
 // chain has one only if an earlier job was redone, so a retry of x would bring the wrong input back.
 func runAfterRedo(tx *txn.Tx, x *txn.Execution) uint64 {
-	if len(x.Parents) == 0 || x.Outcome == uint32(execution.OutcomeSucceeded) || !tx.Has(feature.Redo) {
+	if len(x.Parents) == 0 || x.Outcome == uint32(execution.OutcomeSucceeded) {
 		return 0
 	}
 	latest := history.LatestInChain(tx, x.Uid, x.Root)

@@ -7,7 +7,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
@@ -28,22 +27,6 @@ import (
 var Commands = []txn.Command{repairCommand, dismissCommand}
 
 var repairCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Repair]{
-	Since: feature.Values,
-	Fields: func(command *orrerypb.Repair) feature.Feature {
-		switch {
-		case command.GetArchived() != nil:
-			return feature.ArchivedRepairs
-		case command.GetRedo(), len(command.GetLater()) > 0:
-			return feature.Redo
-		case len(command.GetItems()) > 0, command.GetSkip():
-			return feature.ItemRows
-		case command.GetBooking() != "", command.GetValues() != nil:
-			return feature.BookingRetries
-		case len(command.GetSealed()) > 0:
-			return feature.HandOver
-		}
-		return 0
-	},
 	Permit: permitRepair,
 	Apply:  repair,
 	Audit: func(tx *txn.Tx, command *orrerypb.Repair, answer *orrerypb.Answer) *orrerypb.AuditRecord {
@@ -258,8 +241,6 @@ func brokenDownstream(tx *txn.Tx, x *txn.Execution) (broken []*txn.Execution) {
 			broken = append(broken, old)
 		}
 	}
-	if tx.Has(feature.CurrentValues) {
-		slices.SortFunc(broken, func(a, b *txn.Execution) int { return cmp.Compare(a.Id, b.Id) })
-	}
+	slices.SortFunc(broken, func(a, b *txn.Execution) int { return cmp.Compare(a.Id, b.Id) })
 	return broken
 }

@@ -5,7 +5,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -19,7 +18,6 @@ import (
 
 // ClearHistoryCommand declares ClearHistory, by which a user with the role write deletes the history of a job.
 var ClearHistoryCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.ClearHistory]{
-	Since: feature.ClearHistory,
 	Permit: func(tx *txn.Tx, command *orrerypb.ClearHistory) error {
 		return tx.CheckRoleOnJob(access.RoleWrite, command.Job)
 	},
@@ -40,7 +38,7 @@ func clearHistory(tx *txn.Tx, command *orrerypb.ClearHistory) *orrerypb.Answer {
 		return apply.Refuse(check.NotFound, "no job %q", command.Job)
 	}
 	past := slices.DeleteFunc(load.AllClosedIDs(tx.KV, j.Uid), func(id uint64) bool {
-		return tx.Has(feature.Reach) && !tx.Rights.May(access.RoleWrite, catalog.OwningScope(tx, tx.Execution(id))) &&
+		return !tx.Rights.May(access.RoleWrite, catalog.OwningScope(tx, tx.Execution(id))) &&
 			!tx.Knob("clear-reaches-all")
 	})
 	if len(past) == 0 && !hasCounts(j) {

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -53,9 +52,8 @@ func Plan(s *txn.State, now time.Time) *orrerypb.Forget {
 		_, hasAnswers = surplusRequest(s, t, f)
 		_, hasAudit = audit.OldestBefore(t, f.AuditBeforeNs)
 		_, hasBookings = surplusBookings(t, f)
-		f.Expired = expiredJobs(s, t, now.UnixNano())
 	})
-	if !hasHistory && !hasAnswers && !hasAudit && !hasBookings && len(f.Expired)+len(f.EndedPauses) == 0 {
+	if !hasHistory && !hasAnswers && !hasAudit && !hasBookings && len(f.EndedPauses) == 0 {
 		return nil
 	}
 	return f
@@ -63,7 +61,6 @@ func Plan(s *txn.State, now time.Time) *orrerypb.Forget {
 
 // ForgetCommand declares Forget, by which the leader drops a batch of records that exceed the limits of age or size.
 var ForgetCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Forget]{
-	Since:     feature.Basics,
 	AdminOnly: true,
 	Apply:     forget,
 	NoAudit:   apply.Internal,
@@ -78,11 +75,6 @@ func forget(tx *txn.Tx, command *orrerypb.Forget) *orrerypb.Answer {
 		limit = defaultBatch
 	}
 	var jobs, rows, more uint32
-	for _, job := range command.Expired[:min(len(command.Expired), int(limit))] {
-		if deleteExpired(tx, job) {
-			jobs++
-		}
-	}
 	// mayDrop reports whether a record was found and still fits the batch, and counts the record if so.
 	mayDrop := func(found bool) bool {
 		if !found {

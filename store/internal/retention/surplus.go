@@ -3,7 +3,6 @@ package retention
 import (
 	"cmp"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -29,7 +28,7 @@ func surplusHistory(s *txn.State, t *kv.Tx, f *orrerypb.Forget) (id uint64, ok b
 	if !ok {
 		return 0, false
 	}
-	if records.Closed.Time(key) >= f.ClosedBeforeNs && s.Has(feature.KeptByAge) {
+	if records.Closed.Time(key) >= f.ClosedBeforeNs {
 		// Only the size is exceeded, so prefer a routine execution to one that may be a failure.
 		key = cmp.Or(nextRoutine(s, t, records.LastNumber(key)), key)
 	}

@@ -6,7 +6,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
@@ -20,7 +19,6 @@ import (
 )
 
 var approveCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Approve]{
-	Since: feature.Approvals,
 	Permit: func(tx *txn.Tx, command *orrerypb.Approve) error {
 		if x := tx.Execution(command.Execution); x != nil {
 			role := gate.ApproverRole(x.Approval.GetRule())

@@ -4,7 +4,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
@@ -15,15 +14,10 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/history"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
-	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
 var cancelCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Cancel]{
-	Since: feature.Basics,
-	Fields: func(command *orrerypb.Cancel) feature.Feature {
-		return pick.If(len(command.GetItems()) > 0, feature.ItemRows, 0)
-	},
 	Permit: func(tx *txn.Tx, command *orrerypb.Cancel) error {
 		if x := tx.Execution(command.Execution); x != nil {
 			return tx.CheckRole(access.RoleRun, catalog.OwningScope(tx, x),
@@ -34,9 +28,6 @@ var cancelCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Cancel]{
 	Apply: cancel,
 	Audit: func(tx *txn.Tx, command *orrerypb.Cancel, _ *orrerypb.Answer) *orrerypb.AuditRecord {
 		x := tx.Executions[command.Execution] // tx.Execution would miss an execution that has just left the history
-		if x.Gone && !tx.State.Has(feature.Ungated) {
-			return &orrerypb.AuditRecord{Action: action.CancelExecution, Execution: x.Id}
-		}
 		about := DescribeItems(command.Items)
 		return &orrerypb.AuditRecord{Action: action.CancelExecution, Job: x.JobName, Execution: x.Id, About: about}
 	},
@@ -73,10 +64,8 @@ func cancel(tx *txn.Tx, command *orrerypb.Cancel) *orrerypb.Answer {
 		if facts.HasSlots(x.ExecutionRecord) {
 			return apply.Unchanged() // the execution has started in time
 		}
-		if tx.Has(feature.StartDeadline) {
-			life.SkipLate(tx, x)
-			return txn.ChangedExecution(x)
-		}
+		life.SkipLate(tx, x)
+		return txn.ChangedExecution(x)
 	default:
 		return apply.Refuse(check.Invalid, "cancel reason %q; user, deadline and start_deadline are accepted",
 			command.Reason)
@@ -95,7 +84,7 @@ func cancel(tx *txn.Tx, command *orrerypb.Cancel) *orrerypb.Answer {
 // deadlineRestarted reports whether an execution's deadline began anew under the current leader, and has not passed
 // since. A timer that has expired nevertheless was set before the restart, and must be ignored.
 func deadlineRestarted(tx *txn.Tx, x *txn.Execution) bool {
-	return tx.Has(feature.Rechecks) && x.ReleasedTerm == tx.State.Term &&
+	return x.ReleasedTerm == tx.State.Term &&
 		tx.At < facts.AddCapped(x.ReleasedNs, int64(x.Def.Job.Deadline))
 }
 

@@ -3,7 +3,6 @@ package runs
 import (
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
@@ -22,7 +21,6 @@ var Commands = []txn.Command{
 }
 
 var assignCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Assign]{
-	Since:     feature.Basics,
 	AdminOnly: true,
 	Basis:     func(*orrerypb.Assign) apply.Basis { return apply.MemberDefinitions },
 	Apply:     assign,
@@ -50,7 +48,6 @@ func assign(tx *txn.Tx, command *orrerypb.Assign) *orrerypb.Answer {
 }
 
 var releaseCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Release]{
-	Since: feature.Holds,
 	Permit: func(tx *txn.Tx, command *orrerypb.Release) error {
 		if x := tx.Execution(command.Execution); x != nil {
 			return tx.CheckRole(access.RoleRun, catalog.OwningScope(tx, x), answers.NoExecution(x.Id))

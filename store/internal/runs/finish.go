@@ -4,7 +4,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
@@ -21,7 +20,6 @@ import (
 )
 
 var finishCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Finish]{
-	Since:     feature.Basics,
 	AdminOnly: true,
 	Apply:     finish,
 	NoAudit:   apply.Internal,
@@ -68,7 +66,7 @@ func finish(tx *txn.Tx, command *orrerypb.Finish) *orrerypb.Answer {
 // After [health.MaxRefusals] withdrawals, the result counts like any other failed start. An avoidable refusal is
 // always withdrawn, and is not counted.
 func goesBackToQueue(tx *txn.Tx, item *orrerypb.FinishItem, slot *orrerypb.SlotRecord) bool {
-	if !item.Refused || !tx.Has(feature.Refusals) || (slot.Refusals >= health.MaxRefusals && !item.Avoidable) {
+	if !item.Refused || (slot.Refusals >= health.MaxRefusals && !item.Avoidable) {
 		return false
 	}
 	result := item.Result
@@ -94,7 +92,7 @@ func findAttempt(tx *txn.Tx, ref *orrerypb.AttemptRef) (*txn.Execution, int, *or
 // isOwnResult reports whether a result comes from the member that the attempt was assigned to. The fencing token does
 // not prove that: tokens are consecutive, so any member can guess one. A result that names no sender is accepted.
 func isOwnResult(tx *txn.Tx, item *orrerypb.FinishItem, a *orrerypb.AttemptRecord) bool {
-	if item.Member == "" || !tx.Has(feature.Workers) || tx.Knob("result-of-any-member") {
+	if item.Member == "" || tx.Knob("result-of-any-member") {
 		return true
 	}
 	return item.Member == a.Member && item.Admission == a.Admission
@@ -149,9 +147,7 @@ func attachLateResult(tx *txn.Tx, x *txn.Execution, i int, a *orrerypb.AttemptRe
 func boundLateResult(tx *txn.Tx, p *orrerypb.Progress, a *orrerypb.AttemptRecord) {
 	if share := txn.MaxSlotsBytes / int(p.Slots) / attempts.AttemptsKept; proto.Size(a.Result) > share {
 		a.Result = values.WithResults(a.Result, nil)
-		if tx.Has(feature.Excerpts) {
-			a.Result.Excerpt = nil
-		}
+		a.Result.Excerpt = nil
 		if cut := len(a.Result.Output) - share; cut > 0 {
 			a.Result.Output = a.Result.Output[cut:]
 			a.Result.Truncated = true

@@ -2,7 +2,6 @@ package runs
 
 import (
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -14,7 +13,6 @@ import (
 )
 
 var lostCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Lost]{
-	Since:     feature.Basics,
 	AdminOnly: true,
 	Apply:     applyLost,
 	NoAudit:   apply.Internal,
@@ -47,7 +45,7 @@ func applyLost(tx *txn.Tx, command *orrerypb.Lost) *orrerypb.Answer {
 // believed for an attempt from before a restore, which its fencing token reveals: the member may have run the attempt,
 // and delivered the result to the state that the backup replaced.
 func mayWithdraw(tx *txn.Tx, a *orrerypb.AttemptRecord) bool {
-	return tx.Has(feature.Withdrawals) && !a.Resumed && a.Fence/facts.RestoreGap == tx.Meta.LastFence/facts.RestoreGap
+	return !a.Resumed && a.Fence/facts.RestoreGap == tx.Meta.LastFence/facts.RestoreGap
 }
 
 // declareLost ends the running attempt of slot i as lost, and has the slot retried or closed.
@@ -61,7 +59,6 @@ func declareLost(tx *txn.Tx, x *txn.Execution, i int, reason string) {
 }
 
 var markOrphanCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.MarkOrphan]{
-	Since:     feature.Orphans,
 	AdminOnly: true,
 	Apply:     markOrphan,
 	NoAudit:   apply.Internal,

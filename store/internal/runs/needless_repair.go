@@ -6,7 +6,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -89,7 +88,7 @@ func withdraw(tx *txn.Tx, x, original *txn.Execution) {
 // attempt succeeded. The repair takes over the item's results for child jobs. If the repair has no other item to run,
 // it closes at once.
 func leaveOutOfRepair(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord, result *orrerypb.Result) {
-	if !tx.Has(feature.Resume) || !x.Progress.GetItems() {
+	if !x.Progress.GetItems() {
 		return
 	}
 	repair := waitingRepair(tx, x)
@@ -131,7 +130,7 @@ func stopRepeatInRepair(tx *txn.Tx, x *txn.Execution, i int, result *orrerypb.Re
 			return
 		}
 	}
-	if repair == x || !tx.Has(feature.TakenRetries) {
+	if repair == x {
 		return
 	}
 	key := values.ResultKey(x.ExecutionRecord, x.Slots[i])
@@ -161,9 +160,6 @@ func waitingRepair(tx *txn.Tx, x *txn.Execution) *txn.Execution {
 		repair = tx.Execution(repair.RepairedBy)
 	}
 	if repair == nil || repair.Root != x.Root || facts.HasSlots(repair.ExecutionRecord) {
-		return nil
-	}
-	if !proto.Equal(repair.Given, x.Given) && !tx.Has(feature.TakenRetries) {
 		return nil
 	}
 	return repair

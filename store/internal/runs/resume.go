@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
@@ -23,7 +22,6 @@ import (
 // other attempt. If the loss had closed the execution, the execution is reopened.
 
 var resumeCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Resume]{
-	Since:     feature.Resume,
 	AdminOnly: true,
 	Apply:     resumeRunning,
 	NoAudit:   apply.Internal,
@@ -65,7 +63,7 @@ func resumeForResults(tx *txn.Tx, items []*orrerypb.FinishItem) (lostNs map[uint
 // a real success or failure. If the execution has a repair, only a success that makes the repair needless is resumed.
 // It adds the time of the loss to lostNs.
 func resumeForResult(tx *txn.Tx, item *orrerypb.FinishItem, lostNs map[uint64]int64) {
-	if !tx.Has(feature.Resume) || OutcomeOf(item.Result) == execution.OutcomeLost ||
+	if OutcomeOf(item.Result) == execution.OutcomeLost ||
 		attempts.MissedStart(tx, item.Result) {
 		return
 	}
@@ -97,7 +95,7 @@ func isProvisional(tx *txn.Tx, x *txn.Execution, i int, a *orrerypb.AttemptRecor
 // mayStillRun reports whether a process of a closed execution may still be running: an attempt was lost without a word
 // from its member, and neither a cancellation nor the job's deletion has followed.
 func mayStillRun(tx *txn.Tx, x *txn.Execution) bool {
-	return tx.Has(feature.Resume) && x.Cancelling == "" && !tx.Job(x.Uid).Deleted &&
+	return x.Cancelling == "" && !tx.Job(x.Uid).Deleted &&
 		slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool {
 			return isLostUnheard(tx, facts.LastAttempt(slot))
 		})

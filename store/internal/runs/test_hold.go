@@ -7,7 +7,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -23,7 +22,6 @@ import (
 // clock ends a hold early.
 
 var holdForTestCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.HoldForTest]{
-	Since:     feature.TestHolds,
 	AdminOnly: true,
 	Apply:     holdForTest,
 	NoAudit:   apply.Internal,

@@ -6,7 +6,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/auth"
@@ -38,13 +37,6 @@ type Writer struct {
 var Commands = []apply.Row[Writer]{putCommand, removeCommand}
 
 var putCommand = apply.Declare(apply.Command[Writer, *orrerypb.PutSecret]{
-	Since: feature.Secrets,
-	Fields: func(command *orrerypb.PutSecret) feature.Feature {
-		if command.GetScope() != "" {
-			return feature.Scopes
-		}
-		return 0
-	},
 	Permit: func(w Writer, command *orrerypb.PutSecret) error {
 		scope, err := w.scopeAfter(command)
 		inFormerScope := w.checkWrite(command.Name, apply.NameTaken("secret", command.Name))
@@ -127,7 +119,6 @@ func (w Writer) scopeAfter(command *orrerypb.PutSecret) (string, error) {
 }
 
 var removeCommand = apply.Declare(apply.Command[Writer, *orrerypb.RemoveSecret]{
-	Since: feature.Secrets,
 	Permit: func(w Writer, command *orrerypb.RemoveSecret) error {
 		return w.checkWrite(command.Name, check.Errorf(check.NotFound, "no secret %q", command.Name))
 	},
@@ -180,8 +171,5 @@ func refuseUnlessAdmin(name string) *orrerypb.Answer {
 
 // notifying returns the scopes whose notify keeps a secret from being removed.
 func (w Writer) notifying(secret *orrerypb.SecretRecord) []string {
-	if !w.Has(feature.NotifySecrets) {
-		return nil
-	}
 	return notifying(w.Scopes, secret)
 }

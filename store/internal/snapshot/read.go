@@ -55,7 +55,6 @@ func (in *reader) run() error {
 			if err := in.trailer(body); err != nil {
 				return err
 			}
-			in.undoChanges()
 			return in.checkVersion()
 		default:
 			return in.frames.Invalid("frame of kind %d, want a chunk (%d) or the trailer (%d)",
@@ -96,19 +95,6 @@ func (in *reader) trailer(body []byte) error {
 		return in.frames.Invalid("the records have hash %016x, the trailer says %016x", got, want.Hash)
 	}
 	return in.frames.End()
-}
-
-// undoChanges recovers the state from a snapshot that [snapshotfile.ForOldClients] has written.
-func (in *reader) undoChanges() {
-	in.into.Update(func(t *kv.Tx) {
-		if _, changed := t.Get(snapshotfile.GuardKey); !changed {
-			return
-		}
-		t.Del(snapshotfile.GuardKey)
-		if meta, ok := t.Get(records.Meta.Key()); ok {
-			t.Put(records.Meta.Key(), snapshotfile.OriginalMeta(meta))
-		}
-	})
 }
 
 // checkVersion rejects a state that needs a later version of Apply.

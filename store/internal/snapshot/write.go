@@ -9,7 +9,6 @@ import (
 	"github.com/klauspost/compress/s2"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -52,12 +51,12 @@ type Writer struct {
 // NewWriter returns a writer of the current content, which costs nothing yet. Always close it.
 func NewWriter(content *kv.Map, at Point, bugs Bugs) Writer {
 	format := uint32(snapshotfile.Plain)
-	if feature.Has(at.Version, feature.PackedSnapshots) && content.Len() >= PackedFrom { // then every server reads it
+	if content.Len() >= PackedFrom {
 		format = snapshotfile.Packed
 	}
 	return Writer{
 		cut:    content.Cut(),
-		header: &orrerypb.SnapshotHeader{Format: format, Index: at.Index, Term: at.Term, Cluster: at.Cluster},
+		header: &orrerypb.SnapshotHeader{Format: format, Index: at.Index, Term: at.Term, Cluster: at.Cluster, Version: at.Version},
 		whole:  orrerypb.SnapshotTrailer{Records: uint64(content.Len()), Hash: content.Hash()},
 		bugs:   bugs,
 	}
@@ -130,7 +129,7 @@ type chunkWriter struct{ packed []byte }
 
 func (w *chunkWriter) append(b []byte, format uint32, chunk []byte) []byte {
 	if format == snapshotfile.Packed {
-		//lint:ignore SA1019 S2 is part of the released format, which older members must read
+		//lint:ignore SA1019 S2 is part of the stored format
 		w.packed = s2.Encode(w.packed[:cap(w.packed)], chunk)
 		chunk = w.packed
 	}

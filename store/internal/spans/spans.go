@@ -38,7 +38,7 @@ func Median(j *orrerypb.JobState) time.Duration {
 }
 
 // CountAttempts returns how many attempts each histogram of a job counts. These are not lifetime totals; see
-// [MaxDurations]. Both numbers are 0 if j is nil, or if the job has not run since the state reached version 5.
+// [MaxDurations]. Both numbers are 0 if j is nil, or if the job has not run.
 func CountAttempts(j *orrerypb.JobState) (succeeded, failed int) {
 	return Total(j.GetSucceeded()), Total(j.GetFailed())
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
@@ -20,7 +19,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/limits"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/owed"
-	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/repairs"
 	"github.com/orrery-scheduler/orrery/store/internal/teams"
@@ -36,13 +34,6 @@ import (
 const maxBackfillDues = schedule.MaxFires
 
 var startBackfillCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.StartBackfill]{
-	Since: feature.Dates,
-	Fields: func(command *orrerypb.StartBackfill) feature.Feature {
-		if len(command.GetRequest().GetLeftOut()) > 0 {
-			return feature.Work
-		}
-		return pick.If(len(command.GetRequest().GetRepairs()) > 0, feature.ItemRows, 0)
-	},
 	Permit: func(tx *txn.Tx, command *orrerypb.StartBackfill) error {
 		err := repairs.PermitForBackfill(tx, command.Request.GetRepairs())
 		// Each check records its scope for the audit row. The row names the first job, so that job is checked last.
@@ -68,8 +59,7 @@ var startBackfillCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.StartB
 
 // startBackfill creates and admits all executions of a backfill: first the requested repairs, then one execution for
 // each job and due time. The backfill's id is the id of its first execution, and is returned in the answer's field
-// Execution. In a state without [feature.Dates], a backfill has no record, and its executions share the queue of
-// catch-ups.
+// Execution.
 func startBackfill(tx *txn.Tx, command *orrerypb.StartBackfill) *orrerypb.Answer {
 	if len(command.Jobs) == 0 {
 		return apply.Refuse(check.Invalid, "a backfill without jobs; at least one is expected")
@@ -97,19 +87,17 @@ func startBackfill(tx *txn.Tx, command *orrerypb.StartBackfill) *orrerypb.Answer
 	}
 	answer, id := txn.ChangedJob(jobs[0]), uint64(0)
 	answer.Execution = tx.Meta.LastExecution + 1
-	if tx.Has(feature.Dates) {
-		if refused := makeRoomForBackfill(tx, jobs[0].Scope); refused != nil {
-			return refused
-		}
-		id = answer.Execution
-		openBackfill(tx, id, command, jobs)
-		repairs.StartInBackfill(tx, id, command.Request)
+	if refused := makeRoomForBackfill(tx, jobs[0].Scope); refused != nil {
+		return refused
 	}
+	id = answer.Execution
+	openBackfill(tx, id, command, jobs)
+	repairs.StartInBackfill(tx, id, command.Request)
 	for i, part := range command.Jobs {
 		for n, due := range part.DueNs {
 			x := tx.NewExecution(jobs[i], execution.CauseBackfill)
 			x.DueNs = due
-			x.Date = tx.NthDateToStore(part.Dates, n)
+			x.Date = txn.NthDate(part.Dates, n)
 			x.Given = part.Values
 			x.RequestId = tx.Request
 			x.Author = starter(tx)
@@ -188,7 +176,6 @@ func openBackfill(tx *txn.Tx, id uint64, command *orrerypb.StartBackfill, jobs [
 }
 
 var cancelBackfillCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.CancelBackfill]{
-	Since: feature.Dates,
 	Permit: func(tx *txn.Tx, command *orrerypb.CancelBackfill) error {
 		return checkRoleOnBackfill(tx, load.Backfill(tx.KV, command.Id))
 	},

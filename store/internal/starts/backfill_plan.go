@@ -35,7 +35,7 @@ func PlanBackfill(
 			return nil, def.Unreadable
 		case slices.Index(request.Names, name) < i:
 			return nil, check.Invalidf("backfill: job %q is listed twice", name)
-		case request.Parallel > 1 && defs.OverlapOf(def, true) != job.OverlapAllow:
+		case request.Parallel > 1 && defs.OverlapOf(def) != job.OverlapAllow:
 			return nil, check.Invalidf("backfill of %q: parallel %d needs overlap: allow", name, request.Parallel)
 		}
 		dues, err := backfillDues(def, request, now)

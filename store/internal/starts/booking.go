@@ -7,7 +7,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -36,13 +35,12 @@ import (
 // next execution. After a restore, a booking may be held for a user's decision; see [settleHeld].
 
 var bookCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Book]{
-	Since: feature.Bookings,
 	Permit: func(tx *txn.Tx, command *orrerypb.Book) error {
 		return tx.CheckRoleOnJob(access.RoleRun, command.Request.GetName())
 	},
 	Apply: book,
 	Audit: func(tx *txn.Tx, command *orrerypb.Book, answer *orrerypb.Answer) *orrerypb.AuditRecord {
-		if command.Request.GetSource() != "" || !tx.Has(feature.AuditMoves) {
+		if command.Request.GetSource() != "" {
 			return nil // bookings by triggers (calls, files, messages) would flood the audit log
 		}
 		return &orrerypb.AuditRecord{
@@ -67,7 +65,7 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 	answer := &orrerypb.Answer{Uid: j.Uid, Version: j.Version, Key: key, Execution: former.GetExecution()}
 	// A waiting booking is replaced in two cases: it was made for a time that has not come yet, or a user postpones a
 	// user's booking to a future time.
-	postpones := tx.Has(feature.Holds) && former.GetSource() == "" && request.Source == "" && request.AtNs > tx.At
+	postpones := former.GetSource() == "" && request.Source == "" && request.AtNs > tx.At
 	replaces := bookings.IsWaiting(former) && !wasInterrupted(tx, former) &&
 		((former.Dated && former.AtNs > tx.At) || postpones)
 	if former != nil && !replaces && !tx.Knob("forget-booking-key") {
@@ -86,10 +84,8 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 		AwaitsArchive: former.GetAwaitsArchive() || (former == nil && mayBeInUnreadArchive(tx, request)),
 	}
 	b.Held = former.GetHeld() || b.AwaitsArchive || (former == nil && mayHaveRunBeforeRestore(tx, j, request))
-	if tx.Has(feature.BookingRetries) {
-		b.Body = request.Body
-	}
-	if b.Member != "" && tx.Has(feature.Sources) {
+	b.Body = request.Body
+	if b.Member != "" {
 		b.SeenBy = []string{b.Member}
 	}
 	if isOfFile(tx, request) {
@@ -122,7 +118,7 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 				tx.KV.Count(records.Bookings.Prefix))
 		}
 	}
-	if (request.OnlyAsks && tx.Has(feature.Sources)) || (!startsNow && tx.Knob("lose-booking")) {
+	if request.OnlyAsks || (!startsNow && tx.Knob("lose-booking")) {
 		return answer
 	}
 	bookings.Set(tx, j, key, b)
@@ -149,7 +145,7 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 // up that only stands for the booking.
 func wasInterrupted(tx *txn.Tx, b *orrerypb.Booking) bool {
 	x := tx.Execution(b.Continues)
-	standsIn := tx.Has(feature.RestoredWork) && x != nil && x.Outcome == uint32(execution.OutcomeSkipped)
+	standsIn := x != nil && x.Outcome == uint32(execution.OutcomeSkipped)
 	return b.Continues != 0 && !standsIn
 }
 
@@ -176,7 +172,7 @@ func AnnounceBooking(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) {
 // member that was cut off during the edit still watches for it.
 func isOfRemovedTrigger(tx *txn.Tx, j *txn.Job, request *orrerypb.BookRequest) bool {
 	isFromWatcher := request.Uid != 0 && request.Source != "" && request.Source != option.TriggerCall
-	if !isFromWatcher || !tx.Has(feature.RemovedTriggers) {
+	if !isFromWatcher {
 		return false
 	}
 	return !slices.ContainsFunc(j.Def.Job.Triggers, func(t job.Trigger) bool {
@@ -206,7 +202,6 @@ func MakeSpaceForBooking(tx *txn.Tx) bool {
 }
 
 var cancelBookingCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.CancelBooking]{
-	Since: feature.Bookings,
 	Permit: func(tx *txn.Tx, command *orrerypb.CancelBooking) error {
 		return tx.CheckRoleOnJob(access.RoleRun, command.Job)
 	},

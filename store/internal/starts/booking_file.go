@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -22,7 +21,7 @@ import (
 // and nil.
 func formerBooking(tx *txn.Tx, j *txn.Job, request *orrerypb.BookRequest) (string, *orrerypb.Booking) {
 	own := load.Booking(tx.KV, j.Uid, request.Key)
-	if own != nil || request.OtherKey == "" || !tx.Has(feature.Holds) {
+	if own != nil || request.OtherKey == "" {
 		return request.Key, own
 	}
 	other := load.Booking(tx.KV, j.Uid, request.OtherKey)
@@ -53,7 +52,7 @@ func standsForFile(tx *txn.Tx, j *txn.Job, b *orrerypb.Booking, request *orreryp
 
 // isOfFile reports whether a request has the two keys of a file, and the state keeps both.
 func isOfFile(tx *txn.Tx, request *orrerypb.BookRequest) bool {
-	return request.Member != "" && job.IsFileKey(request.OtherKey) && tx.Has(feature.RemovedTriggers)
+	return request.Member != "" && job.IsFileKey(request.OtherKey)
 }
 
 func runsOnAll(tx *txn.Tx, j *txn.Job) bool {
@@ -72,10 +71,7 @@ func addSeenBy(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking, member s
 		return false
 	}
 	hasSucceeded := b.Outcome == uint32(execution.OutcomeSucceeded)
-	if hasSucceeded && !tx.Has(feature.RemovedTriggers) {
-		return false
-	}
-	if runsOnAll(tx, j) && tx.Has(feature.RemovedTriggers) {
+	if runsOnAll(tx, j) {
 		return false // the member books its own file once it has heard of the edit
 	}
 	b.SeenBy = append(b.SeenBy, member)

@@ -6,7 +6,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -46,7 +45,6 @@ const (
 )
 
 var settleHeldCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.SettleHeld]{
-	Since: feature.Restores,
 	Permit: func(tx *txn.Tx, command *orrerypb.SettleHeld) error {
 		return tx.CheckRoleOnJob(access.RoleRun, command.Job)
 	},

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -28,7 +27,6 @@ import (
 // step makes no wait end early or late.
 
 var setClockCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.SetClock]{
-	Since:     feature.SetClock,
 	AdminOnly: true,
 	Apply:     SetClock,
 	NoAudit:   apply.Internal,
@@ -52,16 +50,12 @@ func SetClock(tx *txn.Tx, command *orrerypb.SetClock) *orrerypb.Answer {
 	}
 	for _, id := range records.AllIDs(tx.KV, records.Open.Prefix) {
 		x := tx.Execution(id)
-		if tx.Has(feature.Steps) {
-			x.FirstCreatedNs = restore.FirstCreatedNs(x.ExecutionRecord)
-		}
+		x.FirstCreatedNs = restore.FirstCreatedNs(x.ExecutionRecord)
 		move(&x.CreatedNs)
 		move(&x.ReleasedNs)
 		move(&x.ReadyNs)
-		if tx.Has(feature.Holds) {
-			move(&x.StartedNs) // the wait for another member may count from this time
-		}
-		if tx.Has(feature.Holds) && !facts.HasSlots(x.ExecutionRecord) && x.DueNs > x.CreatedNs {
+		move(&x.StartedNs) // the wait for another member may count from this time
+		if !facts.HasSlots(x.ExecutionRecord) && x.DueNs > x.CreatedNs {
 			// The due time is in the future again. With a revision, the start deadline counts from the execution's
 			// creation instead of from the due time.
 			x.Revision++
@@ -79,7 +73,7 @@ func SetClock(tx *txn.Tx, command *orrerypb.SetClock) *orrerypb.Answer {
 		for i, slot := range tx.Slots(x) {
 			move(&slot.BackoffSetNs)
 			a := facts.LastAttempt(slot)
-			if a != nil && tx.Has(feature.FiredOnce) && slot.State == uint32(execution.StateRunning) && x.Elsewhere {
+			if a != nil && slot.State == uint32(execution.StateRunning) && x.Elsewhere {
 				// The run time of a job elsewhere is the difference between the stamps of two pings.
 				move(&a.Result.StartedNs)
 			}
@@ -93,23 +87,15 @@ func SetClock(tx *txn.Tx, command *orrerypb.SetClock) *orrerypb.Answer {
 	if tx.Meta.LastAtNs-now > int64(tx.State.Config().MisfireAfter) {
 		tx.WantHeads() // decided due times may be in the future now
 	}
-	if tx.Has(feature.Steps) {
-		alerts.Outbox(tx).Redate(move)
-	}
-	if tx.Has(feature.WorkerLives) {
-		tx.AccessWriter().RedateAbsences(move)
-	}
-	if tx.Has(feature.RedatedRestores) {
-		redateRequestFloor(tx, by, now)
-	}
+	alerts.Outbox(tx).Redate(move)
+	tx.AccessWriter().RedateAbsences(move)
+	redateRequestFloor(tx, by, now)
 	dues.DismissEarly(tx, now)
 	// redateBookings needs the latest stamp from before the step, so LastAtNs is updated afterwards.
 	redateBookings(tx, now, tx.Meta.LastAtNs)
 	tx.Meta.LastAtNs = now
 	tx.Meta.ClockSet = tx.Index
-	if tx.Has(feature.StaleStamps) {
-		tx.Meta.StaleBeforeNs = pick.If(by > int64(tx.State.Config().MisfireAfter), now-by/2, 0)
-	}
+	tx.Meta.StaleBeforeNs = pick.If(by > int64(tx.State.Config().MisfireAfter), now-by/2, 0)
 	redateNamed(tx, now)
 	tx.Emit(&orrerypb.Event{Kind: event.ClockSet, ForNs: by})
 	alerts.ScheduleFinishChecks(tx, min(now, tx.At))
@@ -169,7 +155,6 @@ func redateNamed(tx *txn.Tx, now int64) {
 					Revision:      catalog.NextRevision(tx),
 					Addresses:     v.Addresses,
 					ReservesUsers: v.ReservesUsers,
-					Rules:         v.Rules,
 				}
 			}
 		}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
@@ -68,7 +67,6 @@ func PlanRerun(def *defs.Definition, j *orrerypb.JobState, now time.Time) (*orre
 }
 
 var rerunEarlyCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.RerunEarly]{
-	Since: feature.FiredOnce,
 	Permit: func(tx *txn.Tx, command *orrerypb.RerunEarly) error {
 		return tx.CheckRoleOnJob(access.RoleRun, command.Job)
 	},

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
@@ -22,7 +21,6 @@ import (
 )
 
 var fireCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Fire]{
-	Since:     feature.Basics,
 	AdminOnly: true,
 	Basis:     func(*orrerypb.Fire) apply.Basis { return apply.AllDefinitions },
 	Apply:     fire,
@@ -176,7 +174,7 @@ func nextOnSameDate(d *orrerypb.Decision, i int) int64 {
 // newScheduledRun returns a new execution for a due time. The caller must admit or close it.
 func newScheduledRun(tx *txn.Tx, j *txn.Job, cause execution.CauseKind, due *orrerypb.FireTime) *txn.Execution {
 	x := tx.NewExecution(j, cause)
-	x.DueNs, x.Date = due.DueNs, tx.DateToStore(due.Date)
+	x.DueNs, x.Date = due.DueNs, due.Date
 	if due.SharesDate {
 		owed.MarkDueTime(tx, x)
 	}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
@@ -26,7 +25,7 @@ func runManually(tx *txn.Tx, command *orrerypb.Manual) *orrerypb.Answer {
 	if j == nil {
 		return apply.Refuse(check.NotFound, "no job %q", command.Job)
 	}
-	if command.Unknown && tx.Has(feature.Values) {
+	if command.Unknown {
 		return apply.Outdated("job %q was created while its run was computed", j.Name)
 	}
 	if refused := cmp.Or(txn.RefuseElsewhere(j), refuseDisabled(j)); refused != nil {
@@ -41,10 +40,10 @@ func runManually(tx *txn.Tx, command *orrerypb.Manual) *orrerypb.Answer {
 		limitToChosen(x, plan)
 	}
 	x.RequestId = tx.Request
-	x.Date = tx.DateToStore(command.Date)
+	x.Date = command.Date
 	x.Given = command.Values
 	x.Author = starter(tx)
-	x.OwnDate = command.OwnDate && tx.Has(feature.Owed)
+	x.OwnDate = command.OwnDate
 	owed.Mark(tx, j, x)
 	life.Admit(tx, j, x, nil)
 	return txn.CreatedExecution(j, x)
@@ -60,16 +59,13 @@ func refuseDisabled(j *txn.Job) *orrerypb.Answer {
 }
 
 // starter returns the author to record in an execution that the current command starts, or nil if the author is
-// anonymous or the state's version records none. The result has only the author's identity, because a backfill repeats
-// it in every execution. The audit log has the details.
+// anonymous. The result has only the author's identity, because a backfill repeats it in every execution. The audit log
+// has the details.
 func starter(tx *txn.Tx) *orrerypb.Author {
-	if tx.Author.GetWho() == "" || tx.Author.Way == auth.WayAnonymous || !tx.Has(feature.Starter) {
+	if tx.Author.GetWho() == "" || tx.Author.Way == auth.WayAnonymous {
 		return nil
 	}
-	if tx.Has(feature.Approvals) {
-		return chains.IdentityOf(tx.Author)
-	}
-	return &orrerypb.Author{Who: tx.Author.Who}
+	return chains.IdentityOf(tx.Author)
 }
 
 // planChosen returns the plan for a manual run that is limited to the named items or members. Without names, the plan
@@ -81,7 +77,7 @@ func planChosen(tx *txn.Tx, j *job.Job, names []string) (chains.ItemPlan, error)
 	if len(names) == 0 {
 		return chains.ItemPlan{}, nil
 	}
-	onAll := j.Placement(tx.State.Config()).Targets == placement.TargetsAll && tx.Has(feature.LeftOut)
+	onAll := j.Placement(tx.State.Config()).Targets == placement.TargetsAll
 	if !j.FansOut() && !onAll {
 		return chains.ItemPlan{}, check.Invalidf(
 			"it has no items, as it has none of each, parallel and stop_after, and does not run on all members")

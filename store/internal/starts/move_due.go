@@ -3,7 +3,6 @@ package starts
 import (
 	"cmp"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
@@ -16,7 +15,6 @@ import (
 )
 
 var moveDueCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.MoveDue]{
-	Since:     feature.MoveDue,
 	AdminOnly: true,
 	Basis:     func(*orrerypb.MoveDue) apply.Basis { return apply.AllDefinitions },
 	Apply:     moveDue,
@@ -38,9 +36,6 @@ func moveDue(tx *txn.Tx, command *orrerypb.MoveDue) *orrerypb.Answer {
 	for _, moved := range command.Jobs {
 		j := tx.Job(moved.Uid)
 		if j == nil || j.Deleted || j.Over || j.Version != moved.Version || j.NextNs != moved.DueNs {
-			continue
-		}
-		if j.Disabled && !tx.Has(feature.StaleStamps) {
 			continue
 		}
 		// If the job is decided into the future and no early ping explains that, the cluster's time has stepped back.
@@ -87,7 +82,7 @@ func moveDue(tx *txn.Tx, command *orrerypb.MoveDue) *orrerypb.Answer {
 // writes the pause, and returns an item that moves the head to the first of them. Otherwise it returns moved.
 func skipRepeat(tx *txn.Tx, j *txn.Job, moved *orrerypb.MovedDue) *orrerypb.MovedDue {
 	skip := moved.Skip
-	if skip == nil || skip.Pause != "" || !tx.Has(feature.MovedSkips) || skip.FromNs <= max(tx.At, j.LastDecidedNs) {
+	if skip == nil || skip.Pause != "" || skip.FromNs <= max(tx.At, j.LastDecidedNs) {
 		return moved
 	}
 	if catalog.SkipRepeat(tx, j, skip) == "" {
@@ -110,7 +105,7 @@ func prepareMove(tx *txn.Tx, j *txn.Job, moved *orrerypb.MovedDue) bool {
 		return dues.Undecide(tx, j, next)
 	case j.NextNs == 0 && !defs.UsesCalendars(j.Def):
 		// Without a calendar, a schedule that has run out gets a due time again only after the time has stepped back.
-		return tx.Has(feature.SetClock) && next > tx.At
+		return next > tx.At
 	}
 	return true
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -46,7 +45,6 @@ const (
 )
 
 var pingCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Ping]{
-	Since: feature.Pings,
 	Permit: func(tx *txn.Tx, command *orrerypb.Ping) error {
 		return tx.CheckRole(access.RolePing, tx.ScopeOf(command.Base.GetUid()), nil)
 	},
@@ -64,10 +62,10 @@ func ping(tx *txn.Tx, command *orrerypb.Ping) *orrerypb.Answer {
 	}
 	// A pause, a calendar or another named definition has changed since the command was computed. Even a command
 	// without a decision is then outdated, because a pause may have been the reason that it has none.
-	if tx.CatalogChanged && (hasDueTimes(command.Decision) || tx.Has(feature.Resumed)) {
+	if tx.CatalogChanged {
 		return answers.OutdatedByRevision()
 	}
-	if next := command.Decision.GetNextNs(); next != 0 && next <= tx.At && !tx.Meta.Paused && tx.Has(feature.Claims) {
+	if next := command.Decision.GetNextNs(); next != 0 && next <= tx.At && !tx.Meta.Paused {
 		return apply.Outdated("job %q has due times that are to be decided before its ping", j.Name)
 	}
 	early := command.Decision.GetDueNs() > tx.At
@@ -204,9 +202,7 @@ func recordPing(tx *txn.Tx, x *txn.Execution, p *orrerypb.PingRequest) {
 	a.Result.FinishedNs = tx.At
 	a.Result.Succeeded = p.GetExitCode() == 0
 	a.Result.ExitCode = int64(p.GetExitCode())
-	if tx.Has(feature.SignedExit) {
-		a.Result.ExitCode = int64(int32(p.GetExitCode()))
-	}
+	a.Result.ExitCode = int64(int32(p.GetExitCode()))
 	if !a.Result.Succeeded {
 		a.Result.Reason = string(execution.ReasonExit)
 	}

@@ -2,7 +2,6 @@ package starts
 
 import (
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -37,7 +36,7 @@ func CheckSettle(tx *txn.Tx, j *txn.Job, settle *orrerypb.Decision, next, notBef
 		if len(settle.Fires) > 0 && tx.Meta.Paused {
 			return apply.Outdated("job %q: the scheduler was paused while the write was computed", j.Name)
 		}
-		if tx.Has(feature.Resumed) && settle.SkippedReason == string(execution.ReasonPaused) &&
+		if settle.SkippedReason == string(execution.ReasonPaused) &&
 			settle.SkippedPause == "" && !tx.Meta.Paused {
 			return apply.Outdated("job %q: the scheduler was resumed while the write was computed", j.Name)
 		}
@@ -65,7 +64,7 @@ func Settle(tx *txn.Tx, j *txn.Job, settle *orrerypb.Decision) {
 // back. The leader signals this with a decision that has no due times, and whose NextNs is the head that the leader
 // saw.
 func computedAfterStepBack(tx *txn.Tx, settle *orrerypb.Decision) bool {
-	return settle != nil && !hasDueTimes(settle) && tx.Has(feature.Steps)
+	return settle != nil && !hasDueTimes(settle)
 }
 
 // racesWithMove reports whether an edit conflicts with the leader's recomputation of all heads after the cluster's time

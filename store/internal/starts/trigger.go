@@ -3,7 +3,6 @@ package starts
 import (
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -17,13 +16,6 @@ import (
 )
 
 var triggerCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Trigger]{
-	Since: feature.Basics,
-	Fields: func(command *orrerypb.Trigger) feature.Feature {
-		if command.GetBoot() != nil {
-			return feature.Boot
-		}
-		return pick.If(len(command.GetManual().GetItems()) > 0, feature.ItemRows, 0)
-	},
 	Permit: func(tx *txn.Tx, command *orrerypb.Trigger) error {
 		switch cause := command.GetCause().(type) {
 		case *orrerypb.Trigger_Manual:
@@ -85,7 +77,7 @@ func runChild(tx *txn.Tx, key *orrerypb.OutboxKey) *orrerypb.Answer {
 		life.Skip(tx, x, execution.ReasonDisabled, 0)
 	case life.IsOver(tx, j):
 		life.Skip(tx, x, execution.ReasonOver, 0)
-	case tx.Has(feature.StartsAt) && j.Def.Record.Job.StartsAtNs > tx.At:
+	case j.Def.Record.Job.StartsAtNs > tx.At:
 		life.Skip(tx, x, execution.ReasonEarly, 0)
 	case tx.BackfillCancellation(x).GetRunning(), chains.FollowsCancel(x):
 		// A user has cancelled a parent of the execution, or its backfill together with the running executions. The
@@ -96,9 +88,7 @@ func runChild(tx *txn.Tx, key *orrerypb.OutboxKey) *orrerypb.Answer {
 		life.SkipInDoubt(tx, j, x)
 	default:
 		life.Admit(tx, j, x, nil)
-		if tx.Has(feature.Work) {
-			life.StartQueued(tx, j) // an execution of another chain may have waited for the row, and need not wait for x
-		}
+		life.StartQueued(tx, j) // an execution of another chain may have waited for the row, and need not wait for x
 		life.ReviewBackfill(tx, x.Backfill)
 	}
 	return txn.CreatedExecution(j, x)
@@ -131,9 +121,9 @@ func recordBoot(tx *txn.Tx, b *orrerypb.Boot) *orrerypb.Answer {
 		return apply.Changed()
 	}
 	for i, base := range b.Jobs {
-		life.RunOnBoot(tx, tx.Job(base.Uid), b.Place, tx.NthDateToStore(b.Dates, i))
+		life.RunOnBoot(tx, tx.Job(base.Uid), b.Place, txn.NthDate(b.Dates, i))
 	}
-	if tx.Has(feature.RestoredWork) && tx.ArchiveOutbox().IsOn() {
+	if tx.ArchiveOutbox().IsOn() {
 		tx.Meta.Archive.ChangedNs = tx.At // no row has the boot id, so only a snapshot can tell it to a rebuilt cluster
 	}
 	return apply.Changed()

@@ -2,7 +2,6 @@ package stats
 
 import (
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -12,11 +11,9 @@ import (
 // execution's progress. It also adds the CPU time to the job. result may be nil. The caller saves the slot and the
 // execution.
 //
-// The sums are stored because a slot keeps only its latest attempts, and lists of executions omit the items. Only the
-// sums need [feature.Costs]: an older server preserves the cost inside a result byte for byte, as an unknown protobuf
-// field.
+// The sums are stored because a slot keeps only its latest attempts, and lists of executions omit the items.
 func CountCost(tx *txn.Tx, x *txn.Execution, i int, result *orrerypb.Result) {
-	if result.GetCost() == nil || !tx.Has(feature.Costs) {
+	if result.GetCost() == nil {
 		return
 	}
 	cost := wire.ToCost(result.Cost)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/cache"
@@ -43,7 +42,7 @@ func CountEnd(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	if errors > 0 {
 		j.LastErrorNs = tx.At
 	}
-	if errors > 0 && outcome != execution.OutcomeSucceeded && !newerRunFailed && tx.Has(feature.SkipsApart) {
+	if errors > 0 && outcome != execution.OutcomeSucceeded && !newerRunFailed {
 		j.LastFailure = x.Id
 	}
 	tx.SaveJob(j)
@@ -60,7 +59,7 @@ func counterIncrements(tx *txn.Tx, x *txn.Execution) (successes, errors uint64) 
 			errors += uint64(slot.N)
 			if slot.Outcome == uint32(execution.OutcomeSucceeded) {
 				successes, errors = successes+1, errors-1
-			} else if slot.Outcome == uint32(execution.OutcomeSkipped) && slot.N > 0 && tx.Has(feature.Holds) {
+			} else if slot.Outcome == uint32(execution.OutcomeSkipped) && slot.N > 0 {
 				errors-- // the slot's last attempt never started
 			}
 		}
@@ -91,14 +90,14 @@ func SpoilsSuccess(tx *txn.Tx, x *txn.Execution, need job.Need) bool {
 // DroppedWithBackfill reports whether an execution never started because its whole backfill was cancelled. Such an
 // execution counts neither as the job's latest outcome nor as the outcome of its date.
 func DroppedWithBackfill(tx *txn.Tx, x *txn.Execution) bool {
-	return tx.Has(feature.Holds) && !facts.HasSlots(x.ExecutionRecord) && tx.CancelledWithBackfill(x)
+	return !facts.HasSlots(x.ExecutionRecord) && tx.CancelledWithBackfill(x)
 }
 
 // CountDay adds an outcome to the cluster's counts for the day of the current command. Lost executions count as
 // failed, and skipped or cancelled ones not at all. Deleting a job or clearing its history does not reduce these
 // counts.
 func CountDay(tx *txn.Tx, outcome execution.Outcome) {
-	if !tx.Has(feature.DayCounts) || tx.State.NoHistory {
+	if tx.State.NoHistory {
 		return
 	}
 	switch outcome {

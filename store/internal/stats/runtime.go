@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -26,7 +25,7 @@ const recentKept = 15
 func RecordRunTime(tx *txn.Tx, x *txn.Execution, outcome execution.Outcome, result *orrerypb.Result) {
 	stopped := x.Cancelling != "" && facts.StoppedOutcome(x.Cancelling) == execution.OutcomeCancelled
 	unneeded := tx.State.NoHistory && tx.Meta.FinishChecks == 0
-	if !tx.Has(feature.Spans) || unneeded || stopped || outcome == execution.OutcomeLost {
+	if unneeded || stopped || outcome == execution.OutcomeLost {
 		return
 	}
 	j, ran := tx.Job(x.Uid), time.Duration(0)
@@ -38,7 +37,7 @@ func RecordRunTime(tx *txn.Tx, x *txn.Execution, outcome execution.Outcome, resu
 		oldMedian = spans.Median(j.JobState)
 	}
 	j.Succeeded, j.Failed = spans.Add(j.Succeeded, j.Failed, outcome, ran)
-	if outcome == execution.OutcomeSucceeded && tx.Has(feature.Holds) {
+	if outcome == execution.OutcomeSucceeded {
 		j.RecentMs = append(j.RecentMs[max(0, len(j.RecentMs)+1-recentKept):],
 			uint32(min(max(ran.Milliseconds(), 0), math.MaxUint32)))
 	}

@@ -8,7 +8,6 @@ package teams
 import (
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -48,9 +47,9 @@ type Scopes interface {
 // Teams are the teams of a state. The zero value is none: then no table is divided.
 type Teams struct{ scopes Scopes }
 
-// New returns the teams of a state with that version and those scopes.
-func New(version uint32, scopes Scopes) Teams {
-	if !feature.Has(version, feature.Shares) || !scopes.Scoped() {
+// New returns the teams of a state with those scopes.
+func New(scopes Scopes) Teams {
+	if !scopes.Scoped() {
 		return Teams{}
 	}
 	return Teams{scopes}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -13,7 +12,7 @@ import (
 
 // IsAudited reports whether the current command is recorded in the audit log. The cluster's own commands, which have no
 // author, are not.
-func (tx *Tx) IsAudited() bool { return tx.Author != nil && tx.Has(feature.Audit) }
+func (tx *Tx) IsAudited() bool { return tx.Author != nil }
 
 // Audit adds the row of a change to the audit log, unless [Tx.IsAudited] is false. A team only sees the rows of its own
 // scope, so Audit adds further rows: one for each other scope that the command has affected, and one for the scope out
@@ -25,7 +24,7 @@ func (tx *Tx) Audit(row *orrerypb.AuditRecord) {
 		return
 	}
 	tx.auditEachScope(row)
-	if moved.From == "" || !tx.Has(feature.AuditMoves) {
+	if moved.From == "" {
 		return
 	}
 	to := pick.If(row.Scope == "", "to no scope", "to scope "+row.Scope)
@@ -42,7 +41,7 @@ func (tx *Tx) Audit(row *orrerypb.AuditRecord) {
 // row in the execution's scope.
 func (tx *Tx) NoteAffected(x *Execution) {
 	same := func(other *Execution) bool { return other.Scope == x.Scope && other.Uid == x.Uid }
-	if tx.Has(feature.Reach) && tx.State.Catalog.Scoped() && !slices.ContainsFunc(tx.Affected, same) {
+	if tx.State.Catalog.Scoped() && !slices.ContainsFunc(tx.Affected, same) {
 		tx.Affected = append(tx.Affected, x)
 	}
 }

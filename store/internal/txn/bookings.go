@@ -30,7 +30,7 @@ const MaxBookedAhead = 100
 // HasRoomForBooking reports whether a booking of a job could become an execution now: the overlap policy would neither
 // queue nor skip the execution, and the job is below [MaxBookedAhead]. Pauses are not considered.
 func HasRoomForBooking(j *orrerypb.JobState, def *defs.Definition) bool {
-	return j.BookedAhead < MaxBookedAhead && OverlapAllows(j, def, defs.OverlapOf(def, true), index.LaneCurrent)
+	return j.BookedAhead < MaxBookedAhead && OverlapAllows(j, def, defs.OverlapOf(def), index.LaneCurrent)
 }
 
 // BookingMarks are a job's positions in the three indices of jobs with bookings. 0 means that the job is not in that

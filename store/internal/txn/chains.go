@@ -2,7 +2,6 @@ package txn
 
 import (
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -21,7 +20,7 @@ import (
 // root.
 func (tx *Tx) TreeAndChildren(x *Execution) (*orrerypb.TreeRecord, []uint64) {
 	dependents := load.ChildIDs(tx.KV, x.JobName)
-	if tx.Has(feature.OwnChildren) && tx.Job(x.Uid).Deleted {
+	if tx.Job(x.Uid).Deleted {
 		dependents = nil // the dependents belong to the job that has the name now
 	}
 	if tx.CancelledWithBackfill(x) {
@@ -31,7 +30,7 @@ func (tx *Tx) TreeAndChildren(x *Execution) (*orrerypb.TreeRecord, []uint64) {
 		dependents = nil // they follow the execution that has taken over, and a clean-up must not run beside it
 	}
 	isGuess := x.Reason == string(execution.ReasonRestored) && (tx.Restoring || !facts.HasSlots(x.ExecutionRecord))
-	if isGuess && tx.Has(feature.RestoredWork) {
+	if isGuess {
 		dependents = nil // nobody knows the true outcome, so they follow the retry or the mark as done
 	}
 	if !CountsInTree(x.ExecutionRecord) {

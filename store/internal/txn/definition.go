@@ -1,7 +1,6 @@
 package txn
 
 import (
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
@@ -22,7 +21,7 @@ func (s *State) Definition(t *kv.Tx, uid, version uint64) *defs.Definition {
 	if record == nil {
 		return nil
 	}
-	def := s.Define(s.WithInferredRules(t, record))
+	def := s.Define(record)
 	s.Versions.Put(def)
 	return def
 }
@@ -42,12 +41,8 @@ func (s *State) WithSchedule(t *kv.Tx, uid, version uint64) *defs.Definition {
 	return parsed
 }
 
-// Define decodes a version of a job under the state's settings and features. It neither uses the cache nor parses the
-// schedule.
+// Define decodes a version of a job under the state's settings. It neither uses the cache nor parses the schedule.
 func (s *State) Define(record *orrerypb.JobRecord) *defs.Definition {
-	if !s.Has(feature.Ungated) {
-		return defs.DecodeWithoutPings(record, s.compat())
-	}
 	return defs.Decode(record, s.compat())
 }
 

@@ -2,7 +2,6 @@ package txn
 
 import (
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -57,9 +56,7 @@ func (tx *Tx) EmitCreated(x *Execution) {
 // EmitReady emits [event.ExecutionReady], which asks the leader to find members for an execution. It also records in
 // x.ReadyNs when that wait began. Call [Tx.SaveExecution] first, which marks the record to be written.
 func (tx *Tx) EmitReady(x *Execution) {
-	if tx.Has(feature.ReadyStamp) {
-		x.ReadyNs = tx.At
-	}
+	x.ReadyNs = tx.At
 	tx.EmitExecution(x, &orrerypb.Event{
 		Kind:  event.ExecutionReady,
 		Rank:  x.Rank,

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -40,10 +39,10 @@ func (tx *Tx) NewExecution(j *Job, cause execution.CauseKind) *Execution {
 		Id: tx.Meta.LastExecution, Uid: j.Uid, JobVersion: j.Version, JobName: j.Name,
 		Cause: uint32(cause), CreatedNs: tx.At, CreatedTerm: tx.State.Term, Root: tx.Meta.LastExecution, Scope: j.Scope,
 	}
-	if tx.Has(feature.Priority) && j.Def != nil { // a deleted job may have no definition, and needs no rank
+	if j.Def != nil { // a deleted job may have no definition, and needs no rank
 		x.Rank = index.RankOf(j.Def.Job.Priority)
 	}
-	x.Elsewhere = tx.Has(feature.Pings) && j.Def != nil && j.Def.Job.Elsewhere()
+	x.Elsewhere = j.Def != nil && j.Def.Job.Elsewhere()
 	x.UnderQuota = tx.IsUnderQuota(x)
 	tx.Executions[x.Id] = x
 	return x
@@ -151,7 +150,7 @@ func (x *Execution) isCall() bool { return x.Def != nil && option.IsCall(x.Def.J
 // IsAbandoned reports whether an attempt was lost because its member was deleted or has left without reporting a
 // result. The attempt's process may still be running, unless the expiry of a lease has stopped it. a may be nil.
 func (tx *Tx) IsAbandoned(a *orrerypb.AttemptRecord) bool {
-	return tx.Has(feature.Abandoned) && a.GetReason() == string(execution.ReasonShutdown) && a.Result == nil
+	return a.GetReason() == string(execution.ReasonShutdown) && a.Result == nil
 }
 
 // WithEnd records the outcome of a closed execution for its date in a list of ends (see [facts.OutcomeBits]), and

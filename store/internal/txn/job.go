@@ -1,7 +1,6 @@
 package txn
 
 import (
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -19,11 +18,11 @@ import (
 // fields are not stored.
 type Job struct {
 	*orrerypb.JobState
-	Def         *defs.Definition // the current version; nil if the job is deleted and that version is dropped
-	due, Expiry int64            // the job's times in records.Due and records.Expiries; 0 if it is not listed
-	marks       BookingMarks     // the job's positions in the booking indices
-	dirty       bool             // the job is in Tx.dirtyJobs
-	gone        bool             // the job's record has been deleted
+	Def   *defs.Definition // the current version; nil if the job is deleted and that version is dropped
+	due   int64            // the job's time in records.Due; 0 if it is not listed
+	marks BookingMarks     // the job's positions in the booking indices
+	dirty bool             // the job is in Tx.dirtyJobs
+	gone  bool             // the job's record has been deleted
 
 	// QueueBlocked keeps the job's queued executions from starting. It is set while several executions are being ended,
 	// because each end would otherwise start the next execution in the queue.
@@ -64,12 +63,7 @@ func (tx *Tx) Job(uid uint64) *Job {
 	records.Decode(value, state)
 	j := &Job{JobState: state, Def: tx.State.Definition(tx.KV, uid, state.Version), marks: StoredBookingMarks(state)}
 	j.due = facts.WakeTime(state)
-	j.Expiry = index.ExpiryOf(state, j.Def, tx.KeepsExpired())
 	tx.Jobs[uid] = j
-	if tx.Knob("old-record-drops-field") && tx.Has(feature.SkipsApart) && !j.SkipsApart {
-		j.NextNs = 0
-		tx.SaveJob(j)
-	}
 	return j
 }
 
@@ -115,10 +109,6 @@ func (tx *Tx) SaveJob(j *Job) {
 		tx.moveInIndex(records.Due, j.Uid, j.due, due)
 		j.due = due
 	}
-	if expiry := index.ExpiryOf(j.JobState, j.Def, tx.KeepsExpired()); expiry != j.Expiry {
-		tx.moveInIndex(records.Expiries, j.Uid, j.Expiry, expiry)
-		j.Expiry = expiry
-	}
 	if !j.dirty {
 		j.dirty = true
 		tx.dirtyJobs = append(tx.dirtyJobs, j)
@@ -154,18 +144,13 @@ func (tx *Tx) DropJobIfUnused(j *Job) {
 // not repeat any. Due times that fired early, under a fast clock, say nothing about those before them, and are left out.
 func (tx *Tx) rememberFired(j *Job) {
 	past, _ := fired.Spans(j.Fired).Split(tx.At)
-	if past.Last() == 0 || !tx.Has(feature.RestoredWork) {
+	if past.Last() == 0 {
 		return
 	}
 	tx.KV.Put(records.DeletedJobs.Key(tx.At, j.Uid), records.Number(uint64(past.Last())))
 	for tx.KV.Count(records.DeletedJobs.Prefix) > DeletedJobsKept {
 		tx.KV.Del(records.FirstKey(tx.KV, records.DeletedJobs.Prefix))
 	}
-}
-
-// KeepsExpired reports whether a job stays after the end of its schedule. States before version 3 delete such a job.
-func (tx *Tx) KeepsExpired() bool {
-	return tx.Has(feature.JobEnds) && !tx.Knob("expiry-deletes")
 }
 
 // HoldDueTime hides a job from the Scheduler until the instant until, on behalf of the named pause. The job is listed

@@ -7,7 +7,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -25,7 +24,7 @@ import (
 func (tx *Tx) Authorize(row *Command, body proto.Message) *orrerypb.Answer {
 	tx.Rights = auth.AllRights
 	tx.Scope = ""
-	if tx.Author == nil || !tx.Has(feature.Scopes) {
+	if tx.Author == nil {
 		return nil
 	}
 	if err := auth.Authenticate(&tx.Context, defs.DefinedScopes(tx.State.Catalog)); err != nil {
@@ -76,7 +75,7 @@ func (r Reach) Has(scope string) bool { return len(r) == 0 || slices.Contains(r,
 // AuthorsReach returns the scopes in which the author has the role run. The caller must have checked that there is at
 // least one, because an empty result stands for all scopes.
 func (tx *Tx) AuthorsReach() Reach {
-	if !tx.Has(feature.Reach) || tx.Rights.May(access.RoleRun, access.AllScopes) {
+	if tx.Rights.May(access.RoleRun, access.AllScopes) {
 		return nil
 	}
 	return tx.Rights.Where(access.RoleRun)

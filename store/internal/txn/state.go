@@ -3,7 +3,6 @@ package txn
 import (
 	"github.com/tidwall/btree"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -22,13 +21,12 @@ import (
 // State is the data of one server's replicated state: the records, and the caches that are derived from them. Commands
 // change it through a [Tx], and queries read it through a [Query]. It is not safe for concurrent use.
 type State struct {
-	KV              *kv.Map // all records and indices
-	Offers          uint32  // the newest version of Apply that this server supports
-	NoHistory       bool    // executions are dropped as soon as they close; see store.OpenBare
-	Index           uint64  // the raft index of the last applied entry
-	Term            uint64  // the raft term of the last applied entry
-	DeclaredVersion uint32  // the version that the last entry needs, according to its proposer
-	BackupOf        string  // the id of the cluster, if the state was read from a backup that names it
+	KV        *kv.Map // all records and indices
+	Offers    uint32  // the newest version of Apply that this server supports
+	NoHistory bool    // executions are dropped as soon as they close; see store.OpenBare
+	Index     uint64  // the raft index of the last applied entry
+	Term      uint64  // the raft term of the last applied entry
+	BackupOf  string  // the id of the cluster, if the state was read from a backup that names it
 
 	Meta      *orrerypb.StateMeta // the decoded settings and counters of the whole state
 	Versions  cache.VersionCache  // decoded versions of jobs; see State.Definition
@@ -43,13 +41,6 @@ type State struct {
 	CommandsApplied uint64                // the number of commands since Open; only for the knob "diverge"
 	OnEvent         func(*orrerypb.Event) // called with each event, so that a test or knob can plant a panic
 	Panics          []string              // descriptions of commands that panicked, for the check of invariants
-
-	// IsTwin marks a second copy of the state, which replays an old log the way release 1.0.0 did. If the log
-	// turns out to have been continued by that release, the twin replaces the first state.
-	IsTwin bool
-
-	// DroppedWrites lists the confirmed writes of jobs that the replay of an old log has lost.
-	DroppedWrites []*orrerypb.DroppedWrite
 
 	// Unsuccessful has the ids of the executions that failed, were lost or were cancelled. Such executions are rare but
 	// often searched for. The set is derived from the records.
@@ -99,11 +90,6 @@ func (s *State) Reset(content *kv.Map, index, term uint64) {
 	})
 }
 
-// Has reports whether the state's version includes a feature. A twin has feature.Ungated at every version.
-func (s *State) Has(f feature.Feature) bool {
-	return feature.Has(s.Meta.Version, f) || (s.IsTwin && f == feature.Ungated)
-}
-
 // Config returns the cluster's settings, with defaults and calendars.
 func (s *State) Config() job.ClusterConfig {
 	config := wire.ToConfig(s.Meta.Config).WithDefaults()
@@ -112,7 +98,7 @@ func (s *State) Config() job.ClusterConfig {
 }
 
 // Teams returns the rules by which scopes share the capacity of the state's tables.
-func (s *State) Teams() teams.Teams { return teams.New(s.Meta.Version, s.Catalog) }
+func (s *State) Teams() teams.Teams { return teams.New(s.Catalog) }
 
 // JobCount returns the number of jobs that are not deleted, without scanning them.
 func (s *State) JobCount() int { return s.KV.Count(records.Names.Prefix) }

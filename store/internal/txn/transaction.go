@@ -3,7 +3,6 @@ package txn
 import (
 	"time"
 
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -64,9 +63,6 @@ type Tx struct {
 // them to those of an author.
 func New(s *State, t *kv.Tx) *Tx {
 	bugs := apply.Bugs{Knobs: s.Knobs, OnEvent: s.OnEvent}
-	if s.Knobs["apply-new-early"] {
-		bugs.Early = s.Offers
-	}
 	return &Tx{
 		Context:    apply.Context{KV: t, Meta: s.Meta, Index: s.Index, Rights: auth.AllRights, Bugs: bugs},
 		State:      s,
@@ -169,21 +165,12 @@ func (tx *Tx) RollBackCaches() {
 // Date returns the date of the current command's timestamp, in UTC.
 func (tx *Tx) Date() schedule.Date { return schedule.DateOf(wire.Time(tx.At), time.UTC) }
 
-// DateToStore returns date, or 0 if the state's version does not store the dates of executions yet.
-func (tx *Tx) DateToStore(date int32) int32 {
-	if !tx.Has(feature.Dates) {
-		return 0
-	}
-	return date
-}
-
-// NthDateToStore returns [Tx.DateToStore] of dates[i], or 0 if the list is too short. The commands of older leaders
-// have no dates.
-func (tx *Tx) NthDateToStore(dates []int32, i int) int32 {
+// NthDate returns dates[i], or 0 if the list is too short.
+func NthDate(dates []int32, i int) int32 {
 	if i >= len(dates) {
 		return 0
 	}
-	return tx.DateToStore(dates[i])
+	return dates[i]
 }
 
 // CommitCaches adds the transaction's outcomes to the statistics that live outside the records. Call it once the entry

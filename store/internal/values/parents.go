@@ -12,8 +12,7 @@ import (
 )
 
 // NeededParents returns the parent executions from which an execution can take values, in the order of the job's needs.
-// Parents that an edit has removed from the needs come last, and only if they were recorded with Exact, as they are
-// from version 8 on.
+// Parents that an edit has removed from the needs come last, and only if they were recorded with Exact.
 func NeededParents(j *job.Job, x *orrerypb.ExecutionRecord) (parents []job.Parent) {
 	for _, need := range j.Needs {
 		for _, p := range x.Parents {
@@ -27,7 +26,7 @@ func NeededParents(j *job.Job, x *orrerypb.ExecutionRecord) (parents []job.Paren
 			parents = append(parents, wire.ToParent(p))
 		}
 	}
-	return job.ParentsFor(j, parents)
+	return parents
 }
 
 // FormerParents returns, in a new slice, the parents whose jobs are no longer listed in job.Needs.

@@ -28,8 +28,7 @@ type Attempt struct {
 	execution *orrerypb.ExecutionRecord
 	record    *orrerypb.JobRecord
 	job       *job.Job
-	item      *orrerypb.Item     // nil if the attempt is not for an item
-	needs     placement.Features // see [store.JobExecution]
+	item      *orrerypb.Item // nil if the attempt is not for an item
 
 	// pacedUntil is the earliest time at which a sick member gets an attempt that was refused before; 0 for other
 	// attempts.
@@ -106,13 +105,13 @@ func isRestartable(j job.Job, x *orrerypb.ExecutionRecord, id execution.AttemptI
 			return true
 		}
 	}
-	return limitsOverlap(j) || (job.HasStrictLimits(&j) && lossStartsNextSlot(j, x.GetProgress(), id.Slot)) ||
+	return limitsOverlap(j) || lossStartsNextSlot(j, x.GetProgress(), id.Slot) ||
 		(j.OnLost == job.OnLostRetry && j.Retry.Again(id.N, execution.OutcomeLost))
 }
 
 // limitsOverlap reports whether a job limits how many of its executions run at once, counting those that were lost.
 func limitsOverlap(j job.Job) bool {
-	return j.Overlap != job.OverlapAllow || (j.MaxParallel > 0 && job.HasStrictLimits(&j))
+	return j.Overlap != job.OverlapAllow || j.MaxParallel > 0
 }
 
 // lossStartsNextSlot reports whether losing a slot of a fan-out may start a later slot that the job's key parallel

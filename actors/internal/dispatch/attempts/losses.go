@@ -7,7 +7,6 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -46,9 +45,7 @@ func (l *Losses) DeclareSilent(m *members.Member, heard bool) {
 	if m.HasLeft() {
 		reason = execution.ReasonShutdown
 	}
-	// A deleted member may still run its processes. An older version of the state would retry an attempt beside such a
-	// process, so the attempt keeps waiting until all servers are upgraded.
-	endsWaits := m.HasLeft() && (!wasDeleted(m) || l.lead.Has(feature.Abandoned))
+	endsWaits := m.HasLeft()
 	for _, a := range l.table.ofMember(m) {
 		if a.job == nil {
 			continue
@@ -62,12 +59,6 @@ func (l *Losses) DeclareSilent(m *members.Member, heard bool) {
 			l.lead.Env.Emit(actor.ProbeMemberAwaited)
 		}
 	}
-}
-
-// wasDeleted reports whether a person has deleted a silent member from the gossip. The Roster then has no incarnation
-// for the member, whereas a member that leaves by itself announces its incarnation.
-func wasDeleted(m *members.Member) bool {
-	return m.HasLeft() && m.Roster.Incarnation == 0 && !m.IsRemote()
 }
 
 // withdrawOffered withdraws an unsent attempt whose member does not answer offers. If all attempts of the execution are

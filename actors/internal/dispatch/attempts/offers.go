@@ -6,7 +6,6 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -62,7 +61,6 @@ type Offers struct {
 // memberOffers tracks the offers to one member. An offer is identified by the instant at which it was sent, and the
 // answer to an offer also covers all earlier offers.
 type memberOffers struct {
-	supported bool          // the member's release answers offers
 	queued    bool          // the member is in Offers.queued
 	latest    actor.Uptime  // the latest offer that needs an answer, not counting repetitions; 0 if there was none
 	accepted  actor.Uptime  // the latest offer that the member has answered
@@ -73,20 +71,14 @@ type memberOffers struct {
 
 func (o *memberOffers) unanswered() bool { return o.accepted < o.latest }
 
-// SetSupported records whether a member's release answers offers.
-func (f *Offers) SetSupported(m *members.Member, supported bool) {
-	f.byMember.Of(m).supported = supported
-}
-
 // Queue has the next Send make an offer to a member. There is no offer to the leader's own member, which is certainly
-// there, nor to a member whose release does not answer offers. Nor is there one while the state's version cannot
-// withdraw an attempt, as a missing answer would change nothing.
+// there.
 func (f *Offers) Queue(m *members.Member) {
 	if f.lead.Env.Knob(actor.KnobSendWithoutOffer) || f.lead.Env.Knob(actor.KnobAssignWithoutSession) {
 		return
 	}
 	o := f.byMember.Of(m)
-	if o.supported && !o.queued && !f.members.IsSelf(m) && f.lead.Has(feature.Withdrawals) {
+	if !o.queued && !f.members.IsSelf(m) {
 		o.queued = true
 		f.queued = append(f.queued, m)
 	}

@@ -156,5 +156,5 @@ func (o *Orders) expectsRefusal(a *Attempt) bool {
 		return false
 	}
 	return !o.lead.Catalog.Confinement(a.job).Admits(a.member.Candidate()) || !o.mayRevealJob(a) ||
-		o.memberLacksFeature(a) || (o.lead.Clock.Known() && o.members.IsPaused(a.member, o.members.Pauses()))
+		a.member.Report.Outdated || (o.lead.Clock.Known() && o.members.IsPaused(a.member, o.members.Pauses()))
 }

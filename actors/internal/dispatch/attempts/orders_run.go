@@ -41,7 +41,7 @@ func (o *Orders) deliver(a *Attempt) {
 			o.sendCancel(a, execution.ReasonRefused)
 		}
 		return
-	case o.memberLacksFeature(a):
+	case m.Report.Outdated: // a leader of its own release has chosen it
 		o.sendCancel(a, execution.ReasonRefused)
 		return
 	case o.table.awaitsOffer(a):
@@ -70,17 +70,6 @@ func (o *Orders) deliver(a *Attempt) {
 		return
 	}
 	o.sendRun(a, nil)
-}
-
-// memberLacksFeature reports whether the release of an attempt's member is too old for the attempt. That happens if a
-// leader of an older release has chosen the member, or if the job's scope or a child job was defined after the choice.
-func (o *Orders) memberLacksFeature(a *Attempt) bool {
-	if a.member.Report.Missing == 0 {
-		return false
-	}
-	p := o.lead.Placement(a.job)
-	p.Needs |= a.needs
-	return placement.Unmet(p, a.member.Candidate()) != 0
 }
 
 // mayRevealJob reports whether an attempt's member may see the job's definition. A remote worker may see only the jobs
@@ -141,7 +130,7 @@ func (o *Orders) sendRun(a *Attempt, secrets map[string][]byte) {
 		Date:           x.GetDate(),
 		Cause:          x.GetCause(),
 		Executor:       definition.GetExecutor(),
-		ExecutorConfig: a.job.AttemptOptions(),
+		ExecutorConfig: a.job.ExecutorConfig,
 		Processors:     definition.GetProcessors(),
 		Parents:        x.GetParents(),
 		HandOver:       x.GetHandOver(),
@@ -154,18 +143,11 @@ func (o *Orders) sendRun(a *Attempt, secrets map[string][]byte) {
 		Secrets:        secrets,
 		StartByNs:      o.startDeadlineNs(a),
 		Confinement:    wire.FromConfinement(o.lead.Catalog.Confinement(a.job).On(m.Candidate())),
-		Legacy:         a.job.Legacy,
 		SlashParams:    job.SlashParams(*a.job),
 		KeepsHistory:   a.job.History != job.NoHistory,
 		ArchivesOutput: o.lead.Archives && a.job.History != job.NoHistory,
 	}
 	run.Index, run.Total = store.PositionOf(x, a.id.Slot, a.item)
-	if m.Report.Missing&placement.Params == 0 {
-		// The options of a legacy job mean what they did before release 1.0.0. That release ignores the field Legacy,
-		// so the options are translated. Members that are older still, which lack parameters, read them as they were
-		// meant.
-		run = wire.TranslateLegacy(run)
-	}
 	o.members.Send(m, run)
 }
 

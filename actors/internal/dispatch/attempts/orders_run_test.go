@@ -27,7 +27,7 @@ import (
 // session.
 func leaderWithMember() (*actortest.Env, Parts, *members.Member) {
 	env := actortest.NewEnv("s1", instrument.Knobs{{Name: actor.KnobLostAtOnce}, {Name: actor.KnobAckBeforeCommit}})
-	gained := actor.LeadershipGained{Term: 1, Wall: env.Wall, Boot: env.Uptime, Version: store.Version, Archives: true}
+	gained := actor.LeadershipGained{Term: 1, Wall: env.Wall, Boot: env.Uptime, Archives: true}
 	lead := leadership.New(env, nil)
 	lead.Begin(gained)
 	shop := wire.FromScope(access.Scope{Name: "shop", RunAs: []string{"shop"}})
@@ -61,10 +61,8 @@ func TestRunAttemptSetsEveryField(t *testing.T) {
 			KillGrace:      time.Second,
 			StartDeadline:  time.Minute,
 			Delivery:       job.DeliveryExclusive,
-			Legacy:         true,
-			Rules:          6,
 			ExecutorConfig: map[string]string{"command": "true"},
-			Params:         job.Params{"n": {Default: new("1")}},
+			Params:         job.Params{"n": {Default: new("1"), Slash: job.SlashAllow}},
 			Metadata:       map[string]string{job.ScopeKey: "shop"},
 		},
 		admission: 12,
@@ -90,7 +88,7 @@ func TestRunAttemptSetsEveryField(t *testing.T) {
 	order := runs[0].ProtoReflect()
 	elsewhere := []protoreflect.Name{
 		"traceparent", "cluster", // the agent adds them on the way
-		"lost_before", // only for pods, which no legacy job has: see TestAnOrderNamesTheLostPodWhoseTurnItTakes
+		"lost_before", // only for pods: see TestAnOrderNamesTheLostPodWhoseTurnItTakes
 	}
 	for fields, i := order.Descriptor().Fields(), 0; i < fields.Len(); i++ {
 		if field := fields.Get(i); !order.Has(field) && !slices.Contains(elsewhere, field.Name()) {

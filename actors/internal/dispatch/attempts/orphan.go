@@ -5,7 +5,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -55,14 +54,10 @@ func (t *Table) setOrphan(a *Attempt, orphan bool) {
 
 // advanceOrphan declares an orphan lost once its machine's lease has run out, unless its job waits for the member.
 func (o *Orders) advanceOrphan(a *Attempt) {
-	switch {
-	case a.job.OnLost != job.OnLostWait:
+	if a.job.OnLost != job.OnLostWait {
 		if o.lead.Uptime() >= a.leaseEnd && !o.table.awaitsLongLease(a) {
 			o.losses.declare(a, execution.ReasonSilent)
 		}
-	case a.cancelling == execution.ReasonUser && !o.lead.Has(feature.Orphans):
-		// Newer versions of the state end a cancelled orphan themselves.
-		o.losses.declare(a, execution.ReasonRestarted)
 	}
 }
 
@@ -75,7 +70,7 @@ type MarkProposal struct {
 // proposeOrphanMark makes the state agree on whether an attempt is an orphan. The cluster's status and the next leader
 // read that mark.
 func (o *Orders) proposeOrphanMark(a *Attempt) {
-	if a.orphan == a.markedOrphan || a.markPending || !o.lead.Has(feature.Orphans) || !o.lead.Clock.Known() {
+	if a.orphan == a.markedOrphan || a.markPending || !o.lead.Clock.Known() {
 		return
 	}
 	a.markPending = true

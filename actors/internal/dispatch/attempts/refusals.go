@@ -34,7 +34,6 @@ func (e *Eligibility) isRefusalAvoidable(a *Attempt) bool {
 		return false
 	}
 	p := e.lead.PlacementWithUses(a.job)
-	p.Needs |= a.needs
 	age := max(0, e.lead.Now().Sub(wire.Time(a.execution.GetCreatedNs())))
 	return p.Targets != placement.TargetsAll && slices.ContainsFunc(e.Candidates(), func(c placement.Candidate) bool {
 		return !c.Sick && p.Suits(c) && !hasRefusedWithin(e.lead, e.members.Find(c.Member), age)

@@ -8,7 +8,6 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/codec"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -85,7 +84,7 @@ func (r *Results) Receive(done *orrerypb.AttemptDone) (arrival Arrival, unblocke
 // means.
 func (r *Results) Enqueue(arrival Arrival) {
 	done := arrival.done
-	refused := done.GetRefused() && r.lead.Has(feature.Refusals)
+	refused := done.GetRefused()
 	avoidable := false
 	if a := r.table.subjectOf(done); a != nil {
 		if refused {

@@ -5,7 +5,6 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -84,7 +83,7 @@ func newStrays(lead *leadership.State, reads *leadership.Reads, all *members.Tab
 // Block reports whether strays keep a member from getting new work.
 func (t *Strays) Block(m *members.Member) bool {
 	strays := t.byMember[m]
-	if len(strays) == 0 || !t.canResume() || t.lead.Env.Knob(actor.KnobPlaceBeforeReport) {
+	if len(strays) == 0 || t.lead.Env.Knob(actor.KnobPlaceBeforeReport) {
 		return false
 	}
 	for _, s := range strays {
@@ -94,9 +93,6 @@ func (t *Strays) Block(m *members.Member) bool {
 	}
 	return false
 }
-
-// canResume reports whether the state's version can take back the loss of an attempt.
-func (t *Strays) canResume() bool { return t.lead.Has(feature.Resume) }
 
 // find returns the stray of a member that ref names, or nil.
 func (t *Strays) find(member string, ref *orrerypb.AttemptRef) *Stray {
@@ -120,7 +116,7 @@ func (t *Strays) countClaim(m *members.Member) (allowed bool) {
 // add tracks a new stray, and asks for its execution. If the member has used up its claims, the stray waits for a tick.
 // But if the state could not resume it anyway, such a stray is cancelled unread, which is always safe.
 func (t *Strays) add(m *members.Member, ref *orrerypb.AttemptRef, ended bool) {
-	if (m.IsRemote() && len(t.byMember[m]) >= maxStrays) || (ended && !t.canResume()) {
+	if m.IsRemote() && len(t.byMember[m]) >= maxStrays {
 		return
 	}
 	if !ended {
@@ -133,8 +129,6 @@ func (t *Strays) add(m *members.Member, ref *orrerypb.AttemptRef, ended bool) {
 	t.byMember[m][fenceOf(ref)] = s
 	if t.countClaim(m) {
 		t.read(s)
-	} else if !t.canResume() {
-		s.step = strayCancelled
 	}
 }
 
@@ -142,10 +136,10 @@ func (t *Strays) add(m *members.Member, ref *orrerypb.AttemptRef, ended bool) {
 // while the loss was being committed. The attempt was still open then, so the member's inventory did not reveal the
 // stray.
 func (t *Strays) addIfReturned(a *Attempt, reason execution.Reason) {
-	if !a.held || !t.canResume() {
+	if !a.held {
 		return
 	}
-	isAbandoned := reason == execution.ReasonShutdown && t.lead.Has(feature.Abandoned)
+	isAbandoned := reason == execution.ReasonShutdown
 	if reason != execution.ReasonSilent && !isAbandoned {
 		return
 	}
@@ -180,7 +174,7 @@ func (t *Strays) noteResult(member string, ref *orrerypb.AttemptRef) (awaited, u
 	if s == nil {
 		return false, false
 	}
-	if !s.blocksMember() || !t.canResume() {
+	if !s.blocksMember() {
 		return false, t.remove(s)
 	}
 	s.ended = true
@@ -215,7 +209,7 @@ func (t *Strays) remove(s *Stray) (unblocked bool) {
 }
 
 // isUnblocked reports whether no stray blocks a member any more.
-func (t *Strays) isUnblocked(m *members.Member) bool { return t.canResume() && !t.Block(m) }
+func (t *Strays) isUnblocked(m *members.Member) bool { return !t.Block(m) }
 
 // repeatCancels sends CancelAttempt for each cancelled stray of a member.
 func (t *Strays) repeatCancels(m *members.Member) {

@@ -31,7 +31,7 @@ func (t *Strays) Resolve(s *Stray, je store.JobExecution) (unblocked bool) {
 		t.reading[id.Execution] = append(t.reading[id.Execution], s)
 		return false
 	}
-	resumable := t.canResume() && s.isLatestAndLost(je)
+	resumable := s.isLatestAndLost(je)
 	switch {
 	case t.table.isAssigned(s.member, s.ref): // the state has resumed the attempt
 		return t.remove(s)
@@ -43,7 +43,7 @@ func (t *Strays) Resolve(s *Stray, je store.JobExecution) (unblocked bool) {
 		t.cancel(s)
 	case resumable && !s.resumeTried:
 		t.proposeResume(s)
-	case s.ended || !t.canResume():
+	case s.ended:
 		return t.remove(s)
 	case resumable && je.Definition.Job.Delivery == job.DeliveryExclusive:
 		s.awaited = true

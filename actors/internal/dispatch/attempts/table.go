@@ -200,7 +200,6 @@ func (t *Table) describe(a *Attempt, je store.JobExecution, slot *orrerypb.SlotR
 	a.job = &je.Definition.Job
 	a.list = queue.ListOf(a.job)
 	a.item = slot.GetItem()
-	a.needs = je.Needs
 	a.restartable = isRestartable(*a.job, x, a.id)
 	if slot.GetOrphaned() {
 		a.markedOrphan = true

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -28,12 +27,6 @@ func (k *Keeper) Follow() {
 	lasted := k.offset.observe(off, skew, now)
 	switch behindLog := k.lastStamp.Sub(k.lead.Now()) > skew; {
 	case k.stepping:
-	case behindLog && !k.lead.Has(feature.SetClock):
-		// An older version of the state records no steps, so a wrong step could not be taken back. There the time only
-		// moves forward, and only if both the log and the clocks say that the time is behind.
-		if off > 0 && lasted >= stepAfter {
-			k.publish(actor.Clock{Wall: k.lead.Now().Add(off), Boot: time.Duration(now)})
-		}
 	case behindLog:
 		k.proposeStep(0) // an earlier leader was ahead, and a step of zero brings the state back to the current time
 	case off.Abs() > skew:
@@ -123,9 +116,6 @@ type StepProposal struct{}
 
 // proposeStep steps the time through the log, so that all servers adjust the stored times that depend on it.
 func (k *Keeper) proposeStep(by time.Duration) {
-	if !k.lead.Has(feature.SetClock) {
-		return
-	}
 	k.stepping = true
 	step := &orrerypb.SetClock{ByNs: int64(by), ClockSet: k.stepIndex}
 	k.lead.Propose(&orrerypb.Command{Body: &orrerypb.Command_SetClock{SetClock: step}}, StepProposal{})

@@ -137,7 +137,6 @@ func (b *Bursts) forecastCall(due store.DueJob) {
 	}
 	key += j.Scope()
 	p := b.lead.Placement(j)
-	p.Needs |= due.Needs
 	for _, name := range p.Choose(f.candidates, actor.SpreadKey(due)) {
 		c := &f.candidates[slices.IndexFunc(f.candidates, func(c placement.Candidate) bool { return c.Member == name })]
 		c.Running += b.members.FindOrAdd(name).Charge(job.CallCost)
@@ -163,7 +162,7 @@ func (b *Bursts) sendForecast() {
 	}
 	for _, m := range b.members.All() {
 		calls := b.next.calls[m.Name]
-		if len(calls) == 0 || !m.Report.PreparesCalls {
+		if len(calls) == 0 {
 			continue
 		}
 		expect := &orrerypb.ExpectCalls{

@@ -8,7 +8,6 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/clocks"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -70,7 +69,7 @@ func (p *Presence) Forget(m *members.Member) { delete(p.absences, m) }
 
 // Tick proposes to update the outdated records of remote workers, and to remove the workers that are away for too long.
 func (p *Presence) Tick() {
-	if p.pending || p.clocks.IsStepping() || !p.lead.Placing || !p.lead.Has(feature.WorkerLives) {
+	if p.pending || p.clocks.IsStepping() || !p.lead.Placing {
 		return
 	}
 	var seen orrerypb.SeenWorkers

@@ -120,7 +120,6 @@ func (w *Watches) chooseWatchers(
 	t *orrerypb.WatchedTrigger, p placement.Placement, among []placement.Candidate,
 ) []string {
 	p.Targets = placement.TargetsAll
-	p.Needs |= placement.Triggers
 	names := p.Choose(among, 0)
 	if t.GetTrigger().GetKind() == option.TriggerFile {
 		return names

@@ -5,7 +5,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/restore"
@@ -22,7 +21,11 @@ type State struct {
 
 	Term    uint64       // the raft term; 0 while this server does not lead
 	BeganAt actor.Uptime // when the leadership began
-	Placing bool         // the takeover is complete, so members may be chosen for new attempts
+
+	// Converting says that this leadership has no state, and ends when the log has converted that of an earlier release.
+	Converting bool
+
+	Placing bool // the takeover is complete, so members may be chosen for new attempts
 
 	// OldLeasesEnd is when the leases of earlier leaders have all expired, if those leases may be longer than the
 	// current lost_after. Otherwise it is 0.
@@ -31,7 +34,6 @@ type State struct {
 	Clock    actor.Clock // the cluster's time, which a new leader may have to find first
 	Config   job.ClusterConfig
 	Catalog  *store.Catalog // the pauses, scopes and resources; nil until the Store sends a catalog
-	Version  uint32         // the version of Apply, which decides what commands the state understands
 	Archives bool           // the cluster has an archive, to which members send the output of attempts
 
 	lastRef   uint64              // the reference of the latest proposal or query
@@ -55,8 +57,8 @@ func (s *State) Next() *State {
 func (s *State) Begin(m actor.LeadershipGained) {
 	s.Term = m.Term
 	s.BeganAt = s.Uptime()
+	s.Converting = m.Converting
 	s.Config = m.Config.WithDefaults()
-	s.Version = m.Version
 	s.Archives = m.Archives
 	s.restores = uint64(m.LastFence) / restore.IDGap
 	if m.Silence > s.Config.LostAfter {
@@ -69,9 +71,6 @@ func (s *State) PredatesRestore(f execution.Fence) bool { return uint64(f)/resto
 
 // LeadsIn reports whether this server leads, and does so in the given term.
 func (s *State) LeadsIn(term uint64) bool { return s.Term != 0 && term == s.Term }
-
-// Has reports whether the replicated state has been raised to a version with the feature.
-func (s *State) Has(f feature.Feature) bool { return feature.Has(s.Version, f) }
 
 // Now returns the cluster's time, or zero while the time is unknown.
 func (s *State) Now() time.Time { return s.Clock.At(s.Env.Boot()) }

@@ -111,8 +111,7 @@ func (l *link) count(lost bool) {
 
 // JudgeOwnLinks decides whether poor links are the fault of the leader or of the whole network, instead of single
 // members. That is assumed if the links to three in four members are poor, and no link to a server is good. Members
-// that are silent, remote or of an older release do not count. [Table.BehindPoorLink] uses the verdict until the next
-// call.
+// that are silent or remote do not count. [Table.BehindPoorLink] uses the verdict until the next call.
 //
 // The result is true if, in addition, the servers behind such links are a majority, and so could elect another leader.
 func (t *Table) JudgeOwnLinks() (poorToMajority bool) {

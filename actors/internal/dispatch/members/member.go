@@ -46,7 +46,7 @@ type Session struct {
 	Confirmed bool   // a heartbeat has named ID, which proves that the member receives the leader's messages
 
 	Incarnation uint64   // the latest incarnation that has sent a heartbeat; 0 if none has
-	Lineage     []uint64 // the incarnations that have run on the member's machine; older releases report none
+	Lineage     []uint64 // the incarnations that have run on the member's machine
 
 	HeardAt     actor.Uptime // when the latest heartbeat arrived
 	ResumedAt   actor.Uptime // when a heartbeat last arrived while [Table.InTouch] had lapsed; 0 if none has
@@ -104,7 +104,7 @@ func (m *Member) Drains() bool { return slices.Equal(m.executors(), actor.NoExec
 
 // executors returns the executors for which the member takes new work.
 func (m *Member) executors() []string {
-	if actor.LifeOf(&m.Roster).Drained() || m.Retiring {
+	if actor.LifeOf(&m.Roster).Drained() || m.Retiring || m.Report.Outdated {
 		return actor.NoExecutor
 	}
 	return m.Report.executors
@@ -117,7 +117,7 @@ func (m *Member) Charge(cost int) int { return actor.ChargedCost(cost, m.Report.
 func (m *Member) Candidate() placement.Candidate {
 	c := placement.Candidate{
 		Member: m.Name, Tags: m.Roster.Tags, Running: m.Load + m.Reserved,
-		Slots: m.Report.Capacity, Executors: m.executors(), Has: m.Report.resources, Missing: m.Report.Missing,
+		Slots: m.Report.Capacity, Executors: m.executors(), Has: m.Report.resources,
 		RunAs: m.Report.runAs, TagsLost: m.TagsLost(), Remote: m.Roster.Remote, Sick: m.Report.Sick,
 		NoPods: m.Report.noPods,
 	}

@@ -5,16 +5,15 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
-	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/queue"
-	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // Report is what a member's latest heartbeat says about the member.
 type Report struct {
 	Server       bool
-	ApplyVersion uint32 // the newest version of Apply that a server supports
+	ApplyVersion uint32 // the newest version of Apply that the member's release supports
 	BootID       string // changes each time the member's machine boots; "" if the member reports none
 	Lags         bool   // the member finds itself overloaded
 	Sick         bool   // the member's machine cannot finish its writes or start its jobs
@@ -26,8 +25,9 @@ type Report struct {
 	// can keep others out, see [placement.Shares].
 	DefaultSlots bool
 
-	Missing       placement.Features // the features that the member's release lacks
-	PreparesCalls bool               // the member's release understands ExpectCalls
+	// Outdated says that the member's release is older than every version of the state that this one knows. It would run
+	// jobs with other defaults, so it counts as draining: it finishes its attempts, and gets no new ones.
+	Outdated bool
 
 	executors []string
 	runAs     string
@@ -45,16 +45,14 @@ func (t *Table) TakeReport(m *Member, h *orrerypb.Heartbeat, problems map[string
 	r.Capacity = int(h.GetSlots()) * queue.SlotCost
 	r.executors = h.GetExecutors()
 	r.DefaultSlots = h.GetDenseCalls()
-	r.PreparesCalls = h.GetPreparesCalls()
 	r.Lags = h.GetLags()
 	r.Server = h.GetServer()
 	r.ApplyVersion = h.GetApplyVersion()
 	r.BootID = h.GetBoot()
-	sick := h.GetTrouble() != ""
+	sick, outdated := h.GetTrouble() != "", h.GetApplyVersion() < store.FirstVersion
 	r.noPods = h.GetNoPods()
 
-	missing := placement.Missing(wire.OfferedFeatures(h))
-	if r.emitted && r.Sick == sick && r.Missing == missing && maps.Equal(r.resources, h.GetResources()) &&
+	if r.emitted && r.Sick == sick && r.Outdated == outdated && maps.Equal(r.resources, h.GetResources()) &&
 		maps.Equal(r.problems, problems) && r.runAs == h.GetRunAs() && r.onlySu == h.GetOnlySu() {
 		return
 	}
@@ -64,15 +62,14 @@ func (t *Table) TakeReport(m *Member, h *orrerypb.Heartbeat, problems map[string
 	r.problems = problems
 	r.runAs = h.GetRunAs()
 	r.onlySu = h.GetOnlySu()
-	r.Missing = missing
+	r.Outdated = outdated
 	t.lead.Env.Emit(actor.MemberReported{
 		Member:        m.Name,
 		Resources:     r.resources,
 		WatchProblems: r.problems,
 		RunAs:         r.runAs,
 		OnlySu:        r.onlySu,
-		NoParams:      missing&placement.Params != 0,
-		Missing:       missing,
+		Outdated:      outdated,
 		Sick:          sick,
 	})
 }
@@ -89,12 +86,12 @@ func (t *Table) withdrawReport(m *Member) {
 	r.resources = nil
 	r.problems = nil
 	r.runAs = ""
-	r.Missing = 0
+	r.Outdated = false
 	t.lead.Env.Emit(actor.MemberReported{Member: m.Name})
 }
 
 // GrantAge returns how old the member's latest grant was when the member sent a heartbeat. The age counts from the
-// earlier heartbeat that the grant answered. It is 0 if the heartbeat names no grant, as with older releases.
+// earlier heartbeat that the grant answered. It is 0 if the heartbeat names no grant.
 func GrantAge(h *orrerypb.Heartbeat) time.Duration {
 	if h.GetGrantedNs() == 0 {
 		return 0

@@ -46,9 +46,6 @@ func (f *Affinity) choose(w *waiter, candidates []placement.Candidate) []string 
 		Job:         p.Job,
 		Host:        w.Work.holder.Host,
 		Executor:    p.Executor,
-		Needs:       p.Needs | w.Work.needs,
-		Params:      p.Params,
-		Items:       p.Items,
 		Confinement: p.Confinement,
 	}
 
@@ -64,7 +61,7 @@ func (f *Affinity) choose(w *waiter, candidates []placement.Candidate) []string 
 		if slices.ContainsFunc(matching, unused) {
 			avoid = append(avoid, previous)
 		}
-	case len(w.Work.read.Execution.GetSlots()) == 1, p.Items:
+	case len(w.Work.read.Execution.GetSlots()) == 1, !j.Each.IsZero():
 		matching = home.narrow(matching, single)
 	}
 	return single.Choose(matching, uint64(w.Execution)<<16|uint64(w.Slot), avoid...)
@@ -114,7 +111,6 @@ func (f *Affinity) staysOnMember(w *waiter) bool {
 // isBack reports whether a slot's previous member can run it now. Its absence is only tracked at each tick.
 func (f *Affinity) isBack(w *waiter) bool {
 	p := f.lead.PlacementWithUses(w.Work.job())
-	p.Needs |= w.Work.needs
 	return slices.ContainsFunc(f.eligibility.Candidates(), func(c placement.Candidate) bool {
 		return c.Member == w.Work.previous && p.Suits(c)
 	})

@@ -6,7 +6,6 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -56,9 +55,7 @@ func (s *Assigns) Propose() {
 // job for which they were chosen, so that the state can reject the choice after an edit.
 func (s *Assigns) firstAttempts(execution, version uint64, reserved []reservation) *orrerypb.AssignItem {
 	item := &orrerypb.AssignItem{Execution: execution}
-	if s.lead.Has(feature.Holds) {
-		item.JobVersion = version
-	}
+	item.JobVersion = version
 	for i, one := range reserved {
 		item.Slots = append(item.Slots, &orrerypb.SlotAssignment{Slot: uint32(i), N: 1, Place: one.place})
 	}

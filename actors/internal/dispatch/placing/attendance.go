@@ -7,7 +7,6 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 )
@@ -104,7 +103,7 @@ func (t *Attendance) listAwayForJob(j *job.Job, home fileHome, reserved []reserv
 // omits members that have left, and members that are known to lack the executor, a resource or the user. A remote
 // worker suits only jobs of its own scope, so no team learns the names of another team's workers.
 func (t *Attendance) listAway(p placement.Placement, reserved []reservation) {
-	if p.Targets != placement.TargetsAll || !t.lead.Has(feature.LeftOut) {
+	if p.Targets != placement.TargetsAll {
 		return
 	}
 	placed := make(map[string]bool, len(reserved))
@@ -115,7 +114,7 @@ func (t *Attendance) listAway(p placement.Placement, reserved []reservation) {
 	for _, m := range t.members.All() {
 		if !placed[m.Name] && m.Listed && !m.HasLeft() && mayEverSuit(m, p) {
 			first.Away = append(first.Away, m.Name)
-			if t.lead.Has(feature.LateSlots) && !t.eligibility.Includes(m) && t.expects(m) {
+			if !t.eligibility.Includes(m) && t.expects(m) {
 				first.Expected = append(first.Expected, m.Name)
 			}
 		}
@@ -125,7 +124,6 @@ func (t *Attendance) listAway(p placement.Placement, reserved []reservation) {
 // mayEverSuit reports whether a member could take the work once it is present and upgraded, as far as the leader knows.
 func mayEverSuit(m *members.Member, p placement.Placement) bool {
 	c := m.Candidate()
-	c.Missing = 0
 	if m.Drains() { // every agent drains before it stops, and then no longer reports its executors
 		c.Executors = []string{p.Executor}
 	}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -70,7 +69,7 @@ func (h *Holds) Propose(assignsFollow bool) {
 // proposeAt proposes the list of the pauses that are active at the given time, unless the state already has that list.
 func (h *Holds) proposeAt(at time.Time) {
 	upToDate := h.current && (h.until.IsZero() || at.Before(h.until))
-	if h.lead.Catalog == nil || !h.lead.Has(feature.Holds) || upToDate {
+	if h.lead.Catalog == nil || upToDate {
 		return
 	}
 	list, until := h.lead.Catalog.Holds(at)

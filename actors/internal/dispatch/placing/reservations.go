@@ -58,7 +58,7 @@ func (r *Reservations) choose(in *round, p placement.Placement, among []placemen
 	if r.lead.Env.Knob(actor.KnobIgnoreScope) {
 		p.Confinement = nil
 	}
-	cost := job.CostOf(p.Executor, p.Needs&placement.Pods != 0)
+	cost := job.CostOf(p.Executor)
 	return r.reserve(in.Candidates, p.Choose(among, key), placement.HolderOf(&p), cost)
 }
 

@@ -115,7 +115,6 @@ func (r *Rounds) hasRoom(candidates []placement.Candidate) bool {
 func (r *Rounds) placeRun(je store.JobExecution, in *round) queue.Outcome {
 	x, job := je.Execution, &je.Definition.Job
 	p := r.lead.Placement(job)
-	p.Needs |= je.Needs
 	p.Host = attempts.HolderOf(job, x).Host
 	if r.attendance.mustWait(p) || (r.lead.Env.Knob(actor.KnobStarveAJob) && strings.HasPrefix(job.Name, "starved")) {
 		return queue.NoMembers
@@ -137,7 +136,6 @@ func (r *Rounds) placeRun(je store.JobExecution, in *round) queue.Outcome {
 // placementOf returns the placement of a waiter, with what the waiter uses of each member.
 func (r *Rounds) placementOf(w *waiter) placement.Placement {
 	p := r.lead.PlacementWithSlots(w.Work.job())
-	p.Needs |= w.Work.needs
 	p.Host = w.Work.holder.Host
 	return p
 }

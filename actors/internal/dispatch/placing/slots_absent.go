@@ -6,7 +6,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -33,7 +32,6 @@ func (s *Slots) trackAbsence(slots []*waiter, present map[string]placement.Candi
 		}
 		c, isPresent := present[w.Work.previous]
 		p := s.lead.PlacementWithUses(w.Work.job())
-		p.Needs |= w.Work.needs
 		if isPresent && p.Suits(c) {
 			w.Work.absentSince = 0
 		} else {
@@ -59,7 +57,7 @@ func (s *Slots) skipAbsentInFanOut(slots []*waiter) {
 // reportStranded tells the state if an execution is stranded: all its open slots have waited misfire_after for absent
 // members. The state then sets a deadline for the wait, at which the execution is reported once more.
 func (s *Slots) reportStranded(slots []*waiter) {
-	if !s.lead.Has(feature.Stranding) || !s.needsStrandedReport(slots) {
+	if !s.needsStrandedReport(slots) {
 		return
 	}
 	item := absenceItem(slots...)

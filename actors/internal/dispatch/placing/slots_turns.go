@@ -5,7 +5,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -17,7 +16,7 @@ import (
 // passTurns reports the due items of one execution whose homes are away. If no other item can take the turn, the item
 // stays due, and is reported again only when the list of absent homes has changed.
 func (s *Slots) passTurns(slots []*waiter) {
-	if !s.lead.Placing || !s.lead.Has(feature.PassedTurns) {
+	if !s.lead.Placing {
 		return
 	}
 	for _, w := range slots {
@@ -50,7 +49,6 @@ func (s *Slots) isAway(name string, w *waiter) bool {
 	m, lastSeen := s.members.Find(name), s.lead.BeganAt
 	if m != nil && s.eligibility.Includes(m) && !m.TagsLost() {
 		p := s.lead.PlacementWithUses(w.Work.job())
-		p.Needs |= w.Work.needs
 		return !p.Suits(m.Candidate()) || s.members.IsPaused(m, s.members.Pauses())
 	}
 	if m != nil {

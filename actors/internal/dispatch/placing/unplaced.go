@@ -8,7 +8,6 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -98,10 +97,10 @@ func (u *Unplaced) waitedBefore(x *orrerypb.ExecutionRecord) time.Duration {
 	return max(0, min(waited, u.timeout()-u.lead.Beats(members.FreshBeats)))
 }
 
-// Tick asks for the executions whose timeout has ended, if the state's version understands reports about them. It also
-// restarts their timeouts, so that a report that gets lost is repeated.
+// Tick asks for the executions whose timeout has ended. It also restarts their timeouts, so that a report that gets
+// lost is repeated.
 func (u *Unplaced) Tick() {
-	if !u.lead.Placing || !u.lead.Has(feature.Unplaced) || u.lead.Env.Knob(actor.KnobWaitForEver) {
+	if !u.lead.Placing || u.lead.Env.Knob(actor.KnobWaitForEver) {
 		return
 	}
 	now := u.lead.Uptime()
@@ -169,9 +168,7 @@ func (u *Unplaced) executionRead(id execution.ID, je store.JobExecution) {
 	}
 	u.lead.Env.Emit(actor.ProbeUnplaced)
 	report := &orrerypb.AssignItem{Execution: uint64(id)}
-	if u.lead.Has(feature.NamedWaits) {
-		report.ReadyNs = x.GetReadyNs()
-	}
+	report.ReadyNs = x.GetReadyNs()
 	u.assigns.add(assignment{item: report})
 }
 

@@ -24,9 +24,8 @@ type (
 // work is what this package has read from the state about a run or a slot that waits in the queue.
 type work struct {
 	def     *store.Definition
-	version uint64             // the version of the job that the execution runs
-	needs   placement.Features // see [store.JobExecution]
-	holder  placement.Holder   // whom the attempts are charged to
+	version uint64           // the version of the job that the execution runs
+	holder  placement.Holder // whom the attempts are charged to
 	home    fileHome
 
 	overdue bool // the run's wait for a member has timed out, and its execution is being read to report that
@@ -48,11 +47,8 @@ func (k *work) fansOut() bool { return k.read.Execution.GetProgress() != nil }
 // runs share a line: if the first cannot start, the others need not be tried.
 func (k *work) shape(config job.ClusterConfig) string {
 	job := k.job()
-	shape := fmt.Sprintf("%v %q %q %v %d %d %t %t",
-		job.Uses, job.Tags, job.Executor, k.home, job.Targets, job.Compat, job.TakesParams(), job.Each.IsZero())
-	if needs := job.Placement(config).Needs | k.needs; needs != 0 {
-		shape += fmt.Sprintf(" %d", needs)
-	}
+	shape := fmt.Sprintf("%v %q %q %v %d %d %t",
+		job.Uses, job.Tags, job.Executor, k.home, job.Targets, job.Compat, job.Each.IsZero())
 	if scope := job.Scope(); scope != "" { // even an undefined scope counts, as it may be defined while the run waits
 		shape += fmt.Sprintf(" %q %q", scope, job.ExecutorConfig["su"])
 	}
@@ -79,7 +75,6 @@ func describeWaiter(w *waiter, je *store.JobExecution) {
 	w.Since = wire.Time(max(x.GetCreatedNs(), x.GetReleasedNs()))
 	w.Work.def = je.Definition
 	w.Work.version = x.GetJobVersion()
-	w.Work.needs = je.Needs
 	w.Work.holder = attempts.HolderOf(w.Work.job(), x)
 	w.Work.home = homeOf(x)
 	if w.State == queue.Unread {
@@ -105,8 +100,7 @@ func describeSlot(w *waiter, je *store.JobExecution, slot *orrerypb.SlotRecord) 
 type fileHome struct {
 	members []string // the members that have seen the file, in the order in which they saw it
 
-	// strict says that the run must wait for one of those members. Before version 7, the state records only the first
-	// member, so any other member may stand in.
+	// strict says that the run must wait for one of those members. Otherwise any other member may stand in.
 	strict bool
 }
 

@@ -160,7 +160,8 @@ func (l *Leases) grant(m *members.Member, r renewal) {
 		SentNs:           r.sentNs,
 		LostAfterNs:      int64(length),
 		HeartbeatEveryNs: int64(l.lead.Config.HeartbeatEvery),
-		Scoped:           l.lead.Catalog.Scoped(),
+		Scoped:           l.lead.Catalog.Scoped() || l.lead.Converting, // a worker of 1.3.0 believes it
+		Converting:       l.lead.Converting,
 		FenceFloor:       uint64(l.attempts.FenceFloor(m)),
 		TimeNs:           wire.Nanos(l.lead.Now()),
 		ClockSet:         l.clocks.StepIndex(),
@@ -168,7 +169,7 @@ func (l *Leases) grant(m *members.Member, r renewal) {
 }
 
 // grantNothing answers a deaf member with a grant that contains no lease. By naming that grant in its next heartbeat,
-// the member can show that it receives messages again. Older releases do not name their grants, and get no answer.
+// the member can show that it receives messages again. One that never had a grant gets no answer.
 func (l *Leases) grantNothing(m *members.Member, h *orrerypb.Heartbeat) {
 	if h.GetGrantedNs() != 0 {
 		l.members.Send(m, &orrerypb.HeartbeatGranted{

@@ -136,7 +136,6 @@ func (r *Registry) Heartbeat(m *members.Member, h *orrerypb.Heartbeat) Verdict {
 	}
 	s.Deadline = max(s.Deadline, now.Add(r.lead.LostAfter()))
 
-	r.attempts.Offers.SetSupported(m, h.GetAcceptsOffers())
 	r.members.TakeReport(m, h, r.watches.CredibleProblems(m, h.GetWatchProblems()))
 	r.watches.Sync(m, h.GetWatching())
 	r.clocks.Observe(m, h)

@@ -18,8 +18,8 @@ import (
 // to all workers, and hands over only to a rival that reaches more. So if s1 reaches only w1, and s2 only w2, the
 // leadership stays where it is. It also stays if a worker answers every server's checks but sends no heartbeats.
 //
-// Releases up to 1.1.0 drop CheckRoute, so a missing answer does not rule a server out. A leader without rivals
-// therefore still hands over if most workers are cut off.
+// A missing answer does not rule a server out. A leader without rivals therefore still hands over if most workers are
+// cut off.
 
 // checkedWorkers is the size of the sample of cut-off workers that each follower is asked to reach.
 const checkedWorkers = 8

@@ -114,10 +114,6 @@ func (o *Observer) Emit(actor string, event any) {
 		if e.GetKind() == store.EventCommandPanicked {
 			o.panicked(e)
 		}
-		if e.GetKind() == store.EventWriteDropped { // it is found while the log is replayed
-			o.log.Error("an upgrade to release f67f7f8 dropped a confirmed write of a job: see orrery job dropped",
-				"job", e.GetJob(), "written", time.Unix(0, e.GetAtNs()).UTC())
-		}
 		if o.IsLive(e) {
 			o.Metrics.state.event(e)
 			o.Stream.publish(e)

@@ -9,9 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
-	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // This file reads the keys that are not fields of [api.Job]: an executor's name, script, the options beside a command,
@@ -70,20 +68,6 @@ func takesCommandKeys(job *yaml.Value) bool {
 func (s spelling) has(key string) bool {
 	return slices.Contains(s.executors, key) || slices.Contains(s.options, key) || (s.longRetries && key == "retries") ||
 		(s.script && key == api.KeyScript) || (s.backoff && key == "backoff")
-}
-
-// GuessPlugin is for readers that cannot ask a cluster whether kubernetes is a plugin there. It gives a job the rules
-// under which it is, if the job is spelled as those of plugins are, and is only valid as one.
-func (d *Definition) GuessPlugin(cfg job.ClusterConfig) {
-	j := &d.Job
-	mayBePlugin := j.Executor == option.ExecutorKubernetes && j.Rules == 0 && spellingOf(d.value).executors == nil
-	if !mayBePlugin || len(j.Problems(cfg)) == 0 {
-		return
-	}
-	j.Rules = int(schedule.Rules7)
-	if len(j.Problems(cfg)) > 0 {
-		j.Rules = 0
-	}
 }
 
 // jobReader decodes one job, and collects what is wrong with it.

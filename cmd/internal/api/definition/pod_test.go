@@ -121,7 +121,6 @@ func TestWarningsAboutPods(t *testing.T) {
 		{podOptions("args: [$free], pod: {spec: {containers: [{image: x, command: [sh, -c]}]}}"), "part of a script"},
 		{inPod("") + "overlap: replace", "overlap: replace does not wait"},
 		{inPod("") + "overlap: skip\non_lost: fail", "on_lost: with fail"},
-		{podOptions("namespace: a") + "rules: 7", "your plugin"},
 	} {
 		got := strings.Join(validPodJob(t, c[0]).Warnings(job.ClusterConfig{}, time.Time{}), "\n")
 		if (got == "") != (c[1] == "") || !strings.Contains(got, c[1]) || strings.Contains(got, "\n") {
@@ -161,16 +160,16 @@ const nestedPod = `kubernetes:
 
 func TestAPodComesBackAsItWasWritten(t *testing.T) {
 	const plain = "kubernetes:\n  image: report\n"
-	const plugin = "executor: kubernetes\nexecutor_config:\n  env: A=b\n  pod: web\n"
+	const plugin = "executor: kubernetes-plugin\nexecutor_config:\n  env: A=b\n  pod: web\n"
 	for keys, onLost := range map[string]job.OnLost{
-		nestedPod:                            job.OnLostWait,
-		plain + "  pod: \"{ }\"\n":           job.OnLostWait,
-		plain + "  args: a b\n":              job.OnLostWait,
-		plain + "on_lost: retry\n":           job.OnLostRetry,
-		plain + "on_lost: fail\n":            job.OnLostFail,
-		plain + "overlap: replace\n":         job.OnLostRetry,
-		plugin + "rules: 7\n":                job.OnLostRetry,
-		plugin + "on_lost: wait\nrules: 6\n": job.OnLostWait,
+		nestedPod:                    job.OnLostWait,
+		plain + "  pod: \"{ }\"\n":   job.OnLostWait,
+		plain + "  args: a b\n":      job.OnLostWait,
+		plain + "on_lost: retry\n":   job.OnLostRetry,
+		plain + "on_lost: fail\n":    job.OnLostFail,
+		plain + "overlap: replace\n": job.OnLostRetry,
+		plugin:                       job.OnLostRetry,
+		plugin + "on_lost: wait\n":   job.OnLostWait,
 	} {
 		text := "name: a\nneeds:\n- job: b\n" + keys
 		job, err := readPodJob(t, text)
@@ -232,30 +231,14 @@ func TestARedactedPodKeepsItsShapeAndCannotBeWrittenBack(t *testing.T) {
 
 func TestAValueStaysInItsStringOfThePod(t *testing.T) {
 	job := validPodJob(t, inSpec(`hostname: '{{param "free"}}'`))
-	filled, err := option.Fill(job.Executor, job.AttemptOptions(), nil, map[string]string{"free": `a","b":"`})
+	filled, err := option.Fill(job.Executor, job.ExecutorConfig, nil, map[string]string{"free": `a","b":"`})
 	if want := `{"spec":{"hostname":"a\",\"b\":\""}}`; filled["pod"] != want {
 		t.Errorf("got %s, want %s: %v", filled["pod"], want, err)
 	}
 	for _, value := range []string{"$(PASSWORD)", "a$$b"} {
-		_, err := option.Fill(job.Executor, job.AttemptOptions(), nil, map[string]string{"free": value})
+		_, err := option.Fill(job.Executor, job.ExecutorConfig, nil, map[string]string{"free": value})
 		if check.CodeOf(err) != check.Invalid {
 			t.Errorf("%s, which Kubernetes would expand: %v", value, err)
-		}
-	}
-}
-
-func TestWithoutAClusterTheFilesOfAPluginStayValid(t *testing.T) {
-	for keys, want := range map[string]int{
-		"executor: kubernetes\nexecutor_config: {image: x, namespace: a}":           7,
-		"executor: kubernetes\nexecutor_config: {image: x, namespace: a}\nrules: 8": 8,
-		"executor: kubernetes\nexecutor_config: {command: x}":                       7,
-		"executor: kubernetes\nexecutor_config: {image: x}":                         0,
-		"kubernetes: {image: x, namespace: a}":                                      0,
-	} {
-		all, _ := ParseFile("", []byte(podJobHead+keys))
-		all[0].GuessPlugin(job.ClusterConfig{})
-		if got := all[0].Job.Rules; got != want {
-			t.Errorf("%s: rules %d, want %d", keys, got, want)
 		}
 	}
 }

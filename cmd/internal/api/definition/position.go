@@ -26,8 +26,7 @@ func errorAt(at text.Position, format string, args ...any) error {
 type Source struct {
 	value        *yaml.Value // for JSON, nil until a position is needed
 	json         []byte
-	line, column int32   // where the text in the json field starts within its document
-	strays       *strays // the keys that are ignored because of unsuitable values; nil if none
+	line, column int32 // where the text in the json field starts within its document
 }
 
 func sourceOf(raw rawValue) Source {
@@ -57,9 +56,6 @@ func (s Source) Compact() Source {
 
 // Read decodes the job again. It must have been decoded without errors before.
 func (s Source) Read() *Definition {
-	if s.strays != nil {
-		return s.readWithout(s.strays)
-	}
 	if s.json == nil {
 		return fromYAML(s.value)
 	}

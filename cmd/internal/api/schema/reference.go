@@ -27,13 +27,13 @@ var sections = []struct {
 	anchor string
 	fields []string
 }{
-	{"what-to-run", strings.Fields("name command executor params processors description displayname owner owner_email scope labels compat rules")},
-	{"when", strings.Fields("schedule timezone dst days for_date starts_at expires_at disabled ephemeral needs join wait_for finish_by triggers approval")},
+	{"what-to-run", strings.Fields("name command executor params processors description displayname owner owner_email scope labels compat")},
+	{"when", strings.Fields("schedule timezone dst days for_date working_days starts_at expires_at disabled ephemeral needs join wait_for finish_by triggers approval")},
 	{"where", strings.Fields("tags targets member_of each parallel stop_after uses resource_queue")},
 	{"late-long-and-overlapping-executions", strings.Fields("overlap priority queue_limit queue_keep max_parallel misfire misfire_window misfire_max start_deadline deadline timeout kill_grace")},
 	{"failures-and-notifications", strings.Fields("retries pause_after latest_only on_lost delivery history notify")},
 	{"read-only-fields", strings.Fields("id schedule_text next paused_by paused_from paused_until pause_cause status success_count error_count skip_count last_success last_error last_skip dependent_jobs version created_at updated_at")},
-	{otherAnchor, strings.Fields("executor_config parent_job concurrency metadata retry canary stop_after_percent legacy former_rules")},
+	{otherAnchor, strings.Fields("executor_config parent_job concurrency metadata retry canary stop_after_percent rules legacy former_rules")},
 }
 
 // Section returns the fields of a job below the heading with an anchor, or nil if there is no such heading.

@@ -28,7 +28,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/verbs"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/login"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
-	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
@@ -60,7 +59,7 @@ func LoginCommand() *cobra.Command {
 // delivers the other half to a port on loopback, or with paste the user copies it. See package login.
 func logIn(cmd *cobra.Command, c *client.Client, cfg client.Config, paste bool) error {
 	provider, err := c.Provider(cmd.Context())
-	if err != nil && check.CodeOf(err) != check.NotFound { // an older release has no such route
+	if err != nil {
 		return err
 	}
 	if !strings.HasPrefix(provider.URL, "https://") && !strings.HasPrefix(provider.URL, "http://") {
@@ -235,9 +234,6 @@ func WhoamiCommand() *cobra.Command {
 			t.Add("WAY IN", output.OrDash(s.Way))
 			if !s.ExpiresAt.IsZero() {
 				t.Add("EXPIRES", s.ExpiresAt)
-			}
-			if s.Roles == nil { // an older member reports a single role, in the field Scope
-				s.Roles = []api.Grant{{Scope: access.AllScopes, Role: s.Scope}}
 			}
 			if len(s.Roles) == 0 {
 				t.Add("ROLE", "none: no scope names your groups or your address")

@@ -107,12 +107,11 @@ func tokenCreateCommand() *cobra.Command {
 				)
 			}
 		}
-		flag, roles := "--role", strings.Split(request.Role, ",")
+		const flag = "--role"
+		roles := strings.Split(request.Role, ",")
 		switch {
 		case request.Role == "":
-			// Without --role, the command keeps its form from earlier releases: it creates a token for the
-			// configuration file, and --scope holds the roles.
-			flag, roles = "--scope", scopes
+			return exit.Usagef("--role is required, such as --role read; add --offline or --file for a token of the configuration")
 		case file == "" && !offline:
 			return inCluster(cmd, names)
 		case len(scopes) > 0:

@@ -1,7 +1,6 @@
 package backupcmd
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
@@ -47,10 +46,6 @@ func archiveSetCommand() *cobra.Command {
 		a, err := set(cmd.Context(), to)
 		progress.Hide()
 		output.PrintWarnings(cmd.ErrOrStderr(), "archive", a.URL, a.Warnings)
-		if err == nil && a.SSE != to.SSE {
-			return errors.New("the archive is set, but --sse was ignored, because this member runs an older release: " +
-				"upgrade the member, and repeat the command")
-		}
 		return output.PrintOnSuccess(cmd, err, "the archive is "+printer.Plain(a.URL))
 	})
 	cmd.Flags().StringVar(&to.Endpoint, "endpoint", "", "address of the S3 server (default: Amazon S3)")

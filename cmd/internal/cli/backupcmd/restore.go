@@ -97,7 +97,7 @@ func (f restoreFlags) restore(cmd *cobra.Command, c *client.Client, file string)
 		defer os.Remove(copied)
 		path = copied
 	}
-	info, err := inspectSnapshot(path)
+	info, err := inspectSnapshot(cmd, path)
 	if err != nil {
 		return err
 	}
@@ -133,7 +133,7 @@ func (f restoreFlags) restore(cmd *cobra.Command, c *client.Client, file string)
 }
 
 // preview asks the cluster what a restore would do, and prints that plan. An error means that the restore must not go
-// ahead. A cluster that is too old to plan causes only a warning, unless it would ignore --drill, --access or --archive.
+// ahead. If the cluster cannot plan now, that causes only a warning, unless the restore is forced.
 func (f restoreFlags) preview(
 	ctx context.Context, c *client.Client, path string, how api.RestoreOptions, w io.Writer,
 ) error {
@@ -143,19 +143,9 @@ func (f restoreFlags) preview(
 	}
 	defer snapshot.Close()
 	plan, err := c.PlanRestore(ctx, snapshot, how)
-	isOlder := check.CodeOf(err) == check.NotFound || (err == nil && plan.Access == "")
 	switch {
-	case f.drill && (isOlder || (err == nil && !plan.Drill)):
-		return check.Errorf(check.Conflict,
-			"--drill: the cluster runs an older release, which does not support drills and would start the jobs; "+
-				"upgrade it first")
-	case isOlder && f.access+f.archive != "":
-		return check.Errorf(check.Conflict, "--access and --archive: the cluster runs an older release, "+
-			"which does not support these flags; upgrade it first")
 	case err == nil:
 		return f.printPlan(w, plan)
-	case isOlder:
-		fmt.Fprintln(w, "warning: the cluster runs an older release: restoring runs the work missed since the snapshot, and lifts any pause")
 	case f.force, check.CodeOf(err) == check.Conflict, check.CodeOf(err) == check.Invalid:
 		return err
 	default:
@@ -165,11 +155,7 @@ func (f restoreFlags) preview(
 }
 
 func (f restoreFlags) printPlan(w io.Writer, plan api.RestorePlan) error {
-	if plan.Access == "" {
-		printOlderPlan(w, plan)
-	} else {
-		printAccessAndEvidence(w, plan)
-	}
+	printAccessAndEvidence(w, plan)
 	if err := f.printChanges(w, plan); err != nil {
 		return err
 	}
@@ -232,24 +218,8 @@ func printCallerAccess(w io.Writer, plan api.RestorePlan) {
 		fmt.Fprintln(w, "warning: your credentials will not work after the restore, so you will need an admin's token;",
 			advice)
 	case plan.Access == string(restore.AccessOfCluster):
-	case plan.CallerAccess == api.CallerAccessKept:
-		fmt.Fprintln(w, "you keep your own access")
 	default:
-		fmt.Fprintln(w, "warning: the leader runs an older release, so you may lose your access;", advice)
-	}
-}
-
-// printOlderPlan prints the restore plan of a server of release 1.1.0 or older. Such a plan has no list of changes, but
-// names the tokens and remote workers that become valid again.
-func printOlderPlan(w io.Writer, plan api.RestorePlan) {
-	fmt.Fprintln(w, "warning: until the cluster is upgraded, bookings, files and messages since the snapshot may run again")
-	if len(plan.Tokens) > 0 {
-		fmt.Fprintf(w, "these tokens of the snapshot become valid, even if they were revoked since: %s\n",
-			strings.Join(plan.Tokens, ", "))
-	}
-	if len(plan.Workers) > 0 {
-		fmt.Fprintf(w, "these remote workers of the snapshot may connect, even if they were deleted since: %s\n",
-			strings.Join(plan.Workers, ", "))
+		fmt.Fprintln(w, "you keep your own access")
 	}
 }
 

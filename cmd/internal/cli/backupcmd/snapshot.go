@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"strconv"
 	"time"
@@ -21,6 +22,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/filearg"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/convert"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
@@ -50,7 +52,7 @@ func snapshotSaveCommand() *cobra.Command {
 		if files[0] == "-" {
 			return c.Snapshot(cmd.Context(), cmd.OutOrStdout())
 		}
-		info, err := saveSnapshot(cmd.Context(), c, files[0])
+		info, err := saveSnapshot(cmd, c, files[0])
 		if err != nil {
 			return err
 		}
@@ -66,12 +68,12 @@ func snapshotSaveCommand() *cobra.Command {
 }
 
 // saveSnapshot downloads a snapshot to a temporary file, verifies it, and only then renames the file to path.
-func saveSnapshot(ctx context.Context, c *client.Client, path string) (info snapshotInfo, err error) {
+func saveSnapshot(cmd *cobra.Command, c *client.Client, path string) (info snapshotInfo, err error) {
 	err = filearg.WriteAtomically(path, func(f *os.File) (err error) {
-		if err := c.Snapshot(ctx, f); err != nil {
+		if err := c.Snapshot(cmd.Context(), f); err != nil {
 			return err
 		}
-		if info, err = inspectSnapshot(f.Name()); err != nil {
+		if info, err = inspectSnapshot(cmd, f.Name()); err != nil {
 			return fmt.Errorf("received an invalid snapshot: %w", err)
 		}
 		return nil
@@ -90,6 +92,7 @@ type snapshotInfo struct {
 	Records    int       `json:"records"`
 	Bytes      int64     `json:"bytes"`
 	Hash       string    `json:"hash"`
+	Converted  bool      `json:"converted,omitzero"` // the file is of release 1.3.0 or earlier
 
 	// Note is set if a later release wrote the snapshot, so that this program cannot read its records. If even the file
 	// format is newer, Version and At are zero.
@@ -134,7 +137,7 @@ func snapshotInspectCommand() *cobra.Command {
 			}
 			defer remove()
 			return output.Show(cmd, out, func(context.Context) (snapshotInfo, error) {
-				return inspectSnapshot(path)
+				return inspectSnapshot(cmd, path)
 			}, snapshotTable)
 		},
 	}
@@ -147,7 +150,11 @@ func snapshotTable(a snapshotInfo) printer.Table {
 	t := printer.Table{Columns: []string{"INDEX", strconv.FormatUint(a.Index, 10)}}
 	t.Add("TERM", a.Term)
 	if a.Note == "" || a.Version != 0 {
-		t.Add("VERSION", a.Version)
+		version := fmt.Sprint(a.Version)
+		if a.Converted {
+			version += ", once converted: the file is of release 1.3.0 or earlier"
+		}
+		t.Add("VERSION", version)
 		t.Add("AT", a.At)
 	}
 	if a.Note == "" {
@@ -165,7 +172,7 @@ func snapshotTable(a snapshotInfo) printer.Table {
 
 // inspectSnapshot reads and checks a whole snapshot file, as a server does before a restore. A snapshot of a later
 // release is not an error: its checksums are verified, and the result has a Note.
-func inspectSnapshot(path string) (info snapshotInfo, err error) {
+func inspectSnapshot(cmd *cobra.Command, path string) (info snapshotInfo, err error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return info, err
@@ -176,7 +183,8 @@ func inspectSnapshot(path string) (info snapshotInfo, err error) {
 	if begin, _ := from.Peek(64); isText(begin) {
 		return info, check.Invalidf("%s is a text file, not a snapshot: use `orrery job apply` for job definitions, or `orrery job import dkron` for a Dkron export", path)
 	}
-	state, err := ReadState(from)
+	isFormer := convert.IsFormerSnapshot(from)
+	state, err := ReadState(cmd.Context(), from, cmd.ErrOrStderr())
 	if newer, is := errors.AsType[*snapshotfile.Newer](err); is {
 		return newerInfo(newer, counted.Bytes), nil
 	}
@@ -187,6 +195,7 @@ func inspectSnapshot(path string) (info snapshotInfo, err error) {
 	if err := restore.Guard(func() { info = infoOf(state, counted.Bytes) }); err != nil {
 		return info, fmt.Errorf("%s: %w", path, err)
 	}
+	info.Converted = isFormer
 	return info, nil
 }
 
@@ -233,16 +242,21 @@ func copyToTemp(from io.Reader) (path string, err error) {
 	return f.Name(), err
 }
 
-// ReadState loads a snapshot into a new state in memory, which the caller must close. For a snapshot of a later
-// release, the error is or wraps a [snapshotfile.Newer].
-func ReadState(from io.Reader) (*store.State, error) {
-	state, err := store.Open()
-	if err != nil {
-		return nil, err
-	}
-	if err := state.Restore(from); err != nil {
-		state.Close()
-		return nil, err
-	}
-	return state, nil
+// ReadState loads a snapshot of this or an earlier release into a new state in memory, which the caller must close. The
+// progress of a conversion is printed. For a snapshot of a later release, the error is or wraps a
+// [snapshotfile.Newer].
+func ReadState(ctx context.Context, from io.Reader, progress io.Writer) (*store.State, error) {
+	return convert.ReadSnapshot(ctx, from, slog.New(sentences{progress}))
+}
+
+// sentences is a [slog.Handler] that prints only the message of each record.
+type sentences struct{ to io.Writer }
+
+func (sentences) Enabled(context.Context, slog.Level) bool { return true }
+func (s sentences) WithAttrs([]slog.Attr) slog.Handler     { return s }
+func (s sentences) WithGroup(string) slog.Handler          { return s }
+
+func (s sentences) Handle(_ context.Context, r slog.Record) error {
+	_, err := fmt.Fprintln(s.to, r.Message)
+	return err
 }

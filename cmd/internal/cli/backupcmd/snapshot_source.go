@@ -1,7 +1,6 @@
 package backupcmd
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -114,7 +113,7 @@ func newestSnapshot(
 		used = max(used, s.LastExecution)
 	}
 	if name != "" {
-		state, err := readSnapshotIn(ctx, b, name)
+		state, err := readSnapshotIn(ctx, b, name, report)
 		return state, used, err
 	}
 	newest, err := newestInUse(ctx, b, all, report)
@@ -136,7 +135,7 @@ func newestInUse(ctx context.Context, b archive.Bucket, all []archive.Snapshot, 
 	var unused []string
 	for _, s := range slices.Backward(all) {
 		fmt.Fprintf(report, "reading %s\n", s.Name())
-		state, err := readSnapshotIn(ctx, b, s.Name())
+		state, err := readSnapshotIn(ctx, b, s.Name(), report)
 		switch code := check.CodeOf(err); {
 		case code == check.Invalid || code == check.NotFound:
 			fmt.Fprintf(report, "warning: %v\n", err)
@@ -156,7 +155,7 @@ func newestInUse(ctx context.Context, b archive.Bucket, all []archive.Snapshot, 
 	if len(unused) == 0 {
 		return nil, check.Invalidf("none of its %d snapshots can be read", len(all))
 	}
-	return readSnapshotIn(ctx, b, unused[0])
+	return readSnapshotIn(ctx, b, unused[0], report)
 }
 
 // hasHadJobs reports whether a state has a job, or an audit entry about one. The state's ID counters cannot answer
@@ -171,7 +170,7 @@ func hasHadJobs(s *store.State) bool {
 // readSnapshotIn downloads and loads one snapshot from an archive. The error has the code Invalid only if the snapshot
 // is damaged, and Unavailable if the download breaks off. Callers skip a damaged snapshot, but must not fall back to an
 // older one because of a network error.
-func readSnapshotIn(ctx context.Context, b archive.Bucket, name string) (*store.State, error) {
+func readSnapshotIn(ctx context.Context, b archive.Bucket, name string, report io.Writer) (*store.State, error) {
 	object, err := b.Get(ctx, name)
 	if err != nil {
 		return nil, err
@@ -187,7 +186,7 @@ func readSnapshotIn(ctx context.Context, b archive.Bucket, name string) (*store.
 		return nil, err
 	}
 	defer f.Close()
-	state, err := ReadState(bufio.NewReader(f))
+	state, err := ReadState(ctx, f, report)
 	if _, newer := errors.AsType[*snapshotfile.Newer](err); newer {
 		// The code is not Invalid, so that the caller does not skip this intact snapshot for an older one.
 		return nil, check.Errorf(check.Conflict, "%s was written by a later release than this program: "+

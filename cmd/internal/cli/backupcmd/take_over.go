@@ -9,7 +9,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
-	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/clusterid"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -87,8 +86,5 @@ func writesAs(ctx context.Context, c *client.Client, writer string) (bool, error
 		return false, nil
 	}
 	setting, err := c.Archive(ctx)
-	if check.CodeOf(err) == check.NotFound { // its release has no archives
-		return false, nil
-	}
 	return setting.Writer == writer, err
 }

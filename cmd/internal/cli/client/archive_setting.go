@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"net/http"
 
 	public "github.com/orrery-scheduler/orrery/cmd/client"
@@ -12,15 +11,6 @@ import (
 // Archive returns the archive's setting, and how far it is written.
 func (c *Client) Archive(ctx context.Context) (a api.Archive, err error) {
 	return a, c.get(ctx, "/v1/archive", nil, &a)
-}
-
-// KnowsArchives reports whether the agent's release has archives, which came with 1.1.0. It works with any role.
-func (c *Client) KnowsArchives(ctx context.Context) (bool, error) {
-	_, err := c.Archive(ctx)
-	if f, ok := errors.AsType[*failure](err); ok && (f.status == http.StatusNotFound || f.status == http.StatusForbidden) {
-		return f.status == http.StatusForbidden, nil
-	}
-	return err == nil, err
 }
 
 // SetArchive sets the archive once every server has tried it.

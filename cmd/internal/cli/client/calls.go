@@ -20,7 +20,6 @@ import (
 	public "github.com/orrery-scheduler/orrery/cmd/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // JobQuery selects jobs. The zero value selects all.
@@ -85,20 +84,8 @@ func setFrom(v url.Values, from time.Time) {
 
 // Jobs lists the jobs that match a query.
 func (c *Client) Jobs(ctx context.Context, q JobQuery) (jobs []api.Job, err error) {
-	q.Scope = cmp.Or(q.Scope, c.scope) // older members know only this filter, and commands act on the result
-	err = c.get(ctx, "/v1/jobs", q.values(), &jobs)
-	if search := strings.ToLower(strings.TrimSpace(q.Search)); search != "" { // older members ignore the parameter
-		jobs = slices.DeleteFunc(jobs, func(j api.Job) bool { return !containsText(j, search) })
-	}
-	return jobs, err
-}
-
-// containsText reports whether a job's name, display name, owner or command contains the lower-case text.
-func containsText(j api.Job, search string) bool {
-	command := option.CommandLine(j.MeantExecutor(), func(option string) string { return j.ExecutorConfig[option] })
-	return slices.ContainsFunc([]string{j.Name, j.DisplayName, j.Owner, command}, func(text string) bool {
-		return strings.Contains(strings.ToLower(text), search)
-	})
+	q.Scope = cmp.Or(q.Scope, c.scope)
+	return jobs, c.get(ctx, "/v1/jobs", q.values(), &jobs)
 }
 
 // Job reads one job.
@@ -237,15 +224,10 @@ func warningsOf(h http.Header) (texts []string) {
 	return texts
 }
 
-// ErrNoPatterns says that the member does not know [ExecutionQuery.Jobs].
-var ErrNoPatterns = errors.New("this member runs an older release, " +
-	"in which a pattern does not match deleted or renamed jobs")
-
-// History is like [Client.ListExecutions], and also returns the warnings. The error may be [ErrNoPatterns].
+// History is like [Client.ListExecutions], and also returns the warnings.
 func (c *Client) History(ctx context.Context, q ExecutionQuery) (list History, err error) {
 	const atOnce = 1000
 	path, v := q.values()
-	recent := api.ExecutionFilter{Date: q.Date, Key: q.Key, By: q.By, Params: q.Params} // older members ignore these
 	found := func() int {
 		if q.Items {
 			return api.CountExecutions(list.Executions)
@@ -261,13 +243,9 @@ func (c *Client) History(ctx context.Context, q ExecutionQuery) (list History, e
 		var page []api.Execution
 		began := time.Now()
 		header, err := c.roundTrip(ctx, public.Request{Path: path, Query: v}, &page)
-		if err == nil && q.Jobs != "" && header.Get("X-Orrery-Jobs") == "" {
-			return History{}, ErrNoPatterns
-		}
 		list.Warn(warningsOf(header)...)
 		list.Gaps = append(list.Gaps, api.ParseGaps(header.Get("X-Orrery-Gaps"))...)
-		list.Executions = append(list.Executions,
-			slices.DeleteFunc(page, func(x api.Execution) bool { return !recent.Matches(&x) })...)
+		list.Executions = append(list.Executions, page...)
 		list.More, _ = strconv.ParseUint(header.Get("X-Orrery-More"), 10, 64) // absent is 0, as in the following
 		since, _ := time.Parse(time.RFC3339Nano, header.Get("X-Orrery-Complete-Since"))
 		if since.After(list.CompleteSince) {
@@ -343,7 +321,7 @@ func (c *Client) Items(ctx context.Context, id, states string) (items []api.Exec
 	return items, c.get(ctx, "/v1/executions/"+url.PathEscape(id)+"/items", query("state", states), &items)
 }
 
-// AllItems is like Items, with those that earlier executions of the run have settled. An older member leaves them out.
+// AllItems is like Items, with those that earlier executions of the run have settled.
 func (c *Client) AllItems(ctx context.Context, id, states string) (items []api.Execution, err error) {
 	q := url.Values{"all": {"true"}}
 	maps.Copy(q, query("state", states))
@@ -365,11 +343,6 @@ func copyAll(to io.Writer, from io.Reader) error {
 // Members returns the members known to the server.
 func (c *Client) Members(ctx context.Context) (members []api.Member, err error) {
 	return members, c.get(ctx, "/v1/members", nil, &members)
-}
-
-// Leader returns the leader, as the agent knows it. The error is NotFound if the agent knows none.
-func (c *Client) Leader(ctx context.Context) (leader api.Member, err error) {
-	return leader, c.get(ctx, "/v1/leader", nil, &leader)
 }
 
 // MembersWithResources returns the members known to the leader, if there is one, since only it knows their resources.
@@ -490,7 +463,7 @@ func (c *Client) RestoreSnapshot(ctx context.Context, from io.Reader, how api.Re
 	return response.Body.Close()
 }
 
-// PlanRestore returns what RestoreSnapshot would do. The error is NotFound if the cluster runs an older release.
+// PlanRestore returns what RestoreSnapshot would do.
 func (c *Client) PlanRestore(
 	ctx context.Context, from io.Reader, how api.RestoreOptions,
 ) (plan api.RestorePlan, err error) {
@@ -545,13 +518,9 @@ func (c *Client) Status(ctx context.Context) (s api.Status, err error) {
 	return s, c.getLocal(ctx, "/v1/status", nil, &s)
 }
 
-// Overview returns the status with more details. Older servers return only the status.
+// Overview returns the status with more details.
 func (c *Client) Overview(ctx context.Context) (o api.Overview, err error) {
-	err = c.getLocal(ctx, "/v1/overview", nil, &o)
-	if check.CodeOf(err) == check.Invalid {
-		o.Status, err = c.Status(ctx)
-	}
-	return o, err
+	return o, c.getLocal(ctx, "/v1/overview", nil, &o)
 }
 
 // Running returns the running executions known to the server, latest first.

@@ -223,10 +223,6 @@ func TestCallsAreRequests(t *testing.T) {
 		"POST /v1/unpause": func(ctx context.Context, c *Client) {
 			c.PauseWrites(ctx, false)
 		},
-		"GET /v1/dropped-writes": func(ctx context.Context, c *Client) { c.DroppedWrites(ctx) },
-		"DELETE /v1/dropped-writes": func(ctx context.Context, c *Client) {
-			c.DismissDroppedWrites(ctx)
-		},
 		"GET /v1/secrets": func(ctx context.Context, c *Client) { c.Secrets(ctx) },
 		`PUT /v1/secrets/db {"value":"v"}`: func(ctx context.Context, c *Client) {
 			c.SetSecret(ctx, "db", api.SecretValue{Value: "v"})

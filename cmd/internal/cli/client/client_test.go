@@ -105,7 +105,7 @@ func TestErrorsHaveTheCodeOfTheirStatus(t *testing.T) {
 	}
 }
 
-// An older agent's 404 for an unknown route must not look like a missing job.
+// A 404 for an unknown route must not look like a missing job.
 func TestUnknownRouteIsNotNotFound(t *testing.T) {
 	_, err := connect(t, http.NotFoundHandler()).Status(context.Background())
 	if check.CodeOf(err) != check.Invalid || !strings.HasPrefix(err.Error(), "/v1/status is unknown to this member") {
@@ -295,16 +295,6 @@ func TestExecutionsComeInPages(t *testing.T) {
 	}
 }
 
-// Older members ignore the search and return all jobs.
-func TestSearch(t *testing.T) {
-	const all = `[{"name":"Backup"},{"name":"b","displayname":"the backup"},{"name":"c","owner":"backups"},{"name":"d","executor":"shell","executor_config":{"command":"/bin/backup"}},{"name":"e"}]`
-	jobs, err := connect(t, &replies{all: []func(http.ResponseWriter){status(200, all)}}).
-		Jobs(t.Context(), JobQuery{Search: " BACKup "})
-	if err != nil || len(jobs) != 4 {
-		t.Errorf("found %+v, %v", jobs, err)
-	}
-}
-
 // A malformed response is Unavailable for a read, and Unknown for a write.
 func TestMalformedResponse(t *testing.T) {
 	for _, text := range []string{"", `{"name":`} {
@@ -323,15 +313,6 @@ func TestMalformedResponse(t *testing.T) {
 	}
 	if _, err := c.Run(t.Context(), "a"); check.CodeOf(err) != check.Internal {
 		t.Errorf("an execution without a number: %v", err)
-	}
-}
-
-func TestOverviewFallsBackToStatus(t *testing.T) {
-	o, err := connect(t, &replies{
-		all: []func(http.ResponseWriter){status(404, "404 page not found"), status(200, `{"member":"a"}`)},
-	}).Overview(t.Context())
-	if err != nil || o.Member != "a" {
-		t.Errorf("%+v, %v", o, err)
 	}
 }
 

@@ -58,10 +58,6 @@ func (c *Client) Exchange(ctx context.Context, source IDTokens) (e api.Exchanged
 		return e, err
 	}
 	err = c.do(ctx, http.MethodPost, "/v1/tokens:exchange", api.Exchange{IDToken: id}, &e)
-	if f, ok := err.(*failure); ok && f.status == http.StatusNotFound {
-		err = fmt.Errorf("%w: the member may run an older release that does not accept ID tokens from CI pipelines",
-			err)
-	}
 	return e, err
 }
 

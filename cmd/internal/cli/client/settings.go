@@ -34,19 +34,13 @@ func (s Settings) With(changes Settings) Settings {
 	return wanted
 }
 
-// PlanSettings returns what it would delete or move to replace all settings. isKnown is false if the member's release
-// has no such plans.
-func (c *Client) PlanSettings(ctx context.Context, wanted Settings) (plan api.SettingsPlan, isKnown bool, err error) {
+// PlanSettings returns what it would delete or move to replace all settings.
+func (c *Client) PlanSettings(ctx context.Context, wanted Settings) (plan api.SettingsPlan, err error) {
 	err = c.do(ctx, http.MethodPost, settingsPath+":plan", wanted, &plan)
-	f, failed := errors.AsType[*failure](err)
-	if failed && (f.status == http.StatusNotFound || f.status == http.StatusMethodNotAllowed) {
-		return plan, false, nil
-	}
-	return plan, true, err
+	return plan, err
 }
 
-// ChangeSettings changes some settings; nil restores a default. It keeps what others change meanwhile, unless the
-// cluster is too old to check that, which it reports as a notice.
+// ChangeSettings changes some settings; nil restores a default. It keeps what others change meanwhile.
 func (c *Client) ChangeSettings(ctx context.Context, changes Settings) (before, after Settings, err error) {
 	for range maxSettingsTries {
 		before, after, err = c.tryChangeSettings(ctx, changes)
@@ -63,12 +57,7 @@ func (c *Client) tryChangeSettings(ctx context.Context, changes Settings) (befor
 		return nil, nil, err
 	}
 	put := public.Request{Method: http.MethodPut, Path: settingsPath, Body: before.With(changes)}
-	if tag := header.Get("ETag"); tag != "" {
-		put.Header = http.Header{"If-Match": {strings.TrimPrefix(tag, "W/")}} // a proxy that compresses weakens it
-	} else if c.notice != nil {
-		c.notice("warning: until all servers are upgraded, " +
-			"this command can overwrite a concurrent change to the settings")
-	}
+	put.Header = http.Header{"If-Match": {strings.TrimPrefix(header.Get("ETag"), "W/")}} // a proxy that compresses weakens it
 	_, err = c.roundTrip(ctx, put, &after)
 	return before, after, err
 }

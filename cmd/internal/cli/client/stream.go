@@ -57,11 +57,6 @@ func (c *Client) Digests(ctx context.Context, job string, each func(api.Digest) 
 		case "digest":
 			d = api.Digest{}
 			err = json.Unmarshal([]byte(e.Data), &d)
-		case "event":
-			err = check.Errorf(
-				check.Unavailable,
-				"this server runs an older release that cannot stream changes: use an upgraded server",
-			)
 		}
 		if err == nil {
 			err = each(d)
@@ -145,17 +140,9 @@ func (c *Client) Unrecorded(ctx context.Context, from, to uint64) (all []api.Unr
 
 func readRecords(response *http.Response, id string, each func(api.OutputEvent) error) (err error) {
 	records := json.NewDecoder(response.Body)
-	isText := strings.HasPrefix(response.Header.Get("Content-Type"), "text/plain") // older members return text
-	buffer := make([]byte, 32<<10)
 	for {
 		var o api.OutputEvent
-		if isText {
-			n := 0
-			n, err = response.Body.Read(buffer)
-			o = api.OutputEvent{Stream: "stdout", Raw: buffer[:n]}
-		} else {
-			err = records.Decode(&o)
-		}
+		err = records.Decode(&o)
 		if len(o.Bytes()) > 0 {
 			if err := each(o); err != nil {
 				return err

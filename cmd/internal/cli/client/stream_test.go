@@ -45,7 +45,6 @@ func TestLastLinesOffset(t *testing.T) {
 	}
 }
 
-// Older members send plain text instead of records.
 func TestRecords(t *testing.T) {
 	records := func(text string) http.Handler {
 		return &replies{
@@ -67,8 +66,6 @@ func TestRecords(t *testing.T) {
 		"half a record": {
 			records("{\"stream\":\"stderr\",\"data\":\"one\"}\n{\"str"), 0, "stderr one ", check.Unavailable,
 		},
-		"a text":  {serving("one"), 0, "stdout one ", ""},
-		"its end": {serving("one"), 2, "stdout e ", ""},
 		"nothing": {serving(""), 0, "", ""},
 	} {
 		got := ""
@@ -80,7 +77,7 @@ func TestRecords(t *testing.T) {
 			t.Errorf("%s: %q, %v; want %q", name, got, err, c.want)
 		}
 	}
-	_, err := connect(t, serving("one")).Records(t.Context(), "a", "7", 1, 0, func(api.OutputEvent) error {
+	_, err := connect(t, records(`{"data":"one"}`)).Records(t.Context(), "a", "7", 1, 0, func(api.OutputEvent) error {
 		return http.ErrBodyNotAllowed
 	})
 	if err != http.ErrBodyNotAllowed {
@@ -113,9 +110,6 @@ func TestDigests(t *testing.T) {
 			},
 			[]api.Digest{{More: true, Cluster: true}, {Jobs: []string{"a"}}, {Jobs: []string{"a"}}},
 			check.NotFound,
-		},
-		"an older server": {
-			[]func(http.ResponseWriter){status(200, "event: event\ndata: {}\n\n")}, nil, check.Unavailable,
 		},
 		"nobody":        {[]func(http.ResponseWriter){status(404, "no such job")}, nil, check.NotFound},
 		"nothing comes": {[]func(http.ResponseWriter){status(200, "")}, nil, check.Unavailable},

@@ -7,8 +7,7 @@ import (
 	public "github.com/orrery-scheduler/orrery/cmd/client"
 )
 
-// Wish says what a start should do if its work may have happened already. The zero value starts it anyway. Releases up
-// to 1.2.0 ignore it.
+// Wish says what a start should do if its work may have happened already. The zero value starts it anyway.
 type Wish struct {
 	Finish    bool // refuse to repeat work
 	Confirmed bool // start although the work is in doubt, or an edit has changed its values

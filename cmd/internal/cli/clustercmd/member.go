@@ -38,16 +38,16 @@ func memberListCommand() *cobra.Command {
 		Args:  command.CheckArgs(cobra.NoArgs),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		return output.Show(cmd, out, c.MembersWithResources, func(all []api.Member) printer.Table {
-			return memberTable(all, printer.Terminal(cmd.OutOrStdout()) != nil)
+			return memberTable(all)
 		})
 	})
 	out.AddTo(cmd, true)
 	return cmd
 }
 
-// memberTable returns the table of `member list`. With forPeople, a remote worker whose absence is expected has the
+// memberTable returns the table of `member list`. A remote worker whose absence is expected has the
 // status "away", and a sick or paused member is marked. Otherwise the status is the API's, which scripts rely on.
-func memberTable(members []api.Member, forPeople bool) printer.Table {
+func memberTable(members []api.Member) printer.Table {
 	t := printer.Table{
 		Columns: []string{
 			"NAME", "ADDRESS", "STATUS", "SERVER", "SLOTS", "EXECUTORS", "VERSION", "SCOPE", "TAGS",
@@ -57,13 +57,13 @@ func memberTable(members []api.Member, forPeople bool) printer.Table {
 	for _, m := range members {
 		remote := cmp.Or(m.Remote, &api.RemoteWorker{})
 		status := m.StatusText
-		if remote.Expected && forPeople {
+		if remote.Expected {
 			status = "away"
 		}
-		if m.Sick && forPeople {
+		if m.Sick {
 			status += ", sick"
 		}
-		if m.PausedBy != "" && forPeople {
+		if m.PausedBy != "" {
 			status += ", paused by " + m.PausedBy
 		}
 		if m.Draining {

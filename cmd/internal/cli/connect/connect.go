@@ -32,7 +32,7 @@ type Flags struct {
 	// must not do that automatically.
 	ExchangesIDToken bool
 
-	// ReadOnly asks the member to refuse all writes, whatever the token permits. Older members ignore the request.
+	// ReadOnly asks the member to refuse all writes, whatever the token permits.
 	ReadOnly bool
 }
 

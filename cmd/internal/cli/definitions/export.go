@@ -9,7 +9,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
-	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
 // CurrentNamed fetches the cluster's definitions other than jobs, without the pauses that have ended. If scope is not
@@ -17,7 +16,7 @@ import (
 func CurrentNamed(ctx context.Context, c *client.Client, scope string) (named []api.Named, err error) {
 	for _, kind := range api.NamedKinds {
 		all, err := c.ListNamed(ctx, kind)
-		if err != nil && check.CodeOf(err) != check.Invalid { // an older member answers Invalid for an unknown kind
+		if err != nil {
 			return nil, err
 		}
 		for _, v := range all {

@@ -158,7 +158,6 @@ func Validate(all Set, cfg job.ClusterConfig) ([]job.Job, error) {
 	var problems []string
 	cfg = api.WithNamed(cfg, all.Named())
 	for _, d := range all.each() {
-		d.GuessPlugin(cfg)
 		var mistakes []api.Mistake
 		for _, err := range d.Problems(cfg) {
 			mistakes = append(mistakes, d.Mistake(d.Name(), err))

@@ -15,9 +15,8 @@ const BookingHeld = "held"
 // CountHeldBookings asks the cluster how many bookings of a job are in the state [BookingHeld]. The count serves only
 // hints, so it is 0 if the request fails.
 func CountHeldBookings(ctx context.Context, c *client.Client, job string) int {
-	first, total, err := c.Bookings(ctx, job, client.BookingQuery{Held: true, Limit: 1})
-	if err != nil || len(first) == 0 || first[0].State != BookingHeld {
-		// The state is checked because an older member ignores the filter Held, and lists the waiting bookings instead.
+	_, total, err := c.Bookings(ctx, job, client.BookingQuery{Held: true, Limit: 1})
+	if err != nil {
 		return 0
 	}
 	return total

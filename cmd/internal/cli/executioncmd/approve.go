@@ -227,8 +227,8 @@ func fieldsOf(values []api.Value) (fields api.Fields) {
 	return fields
 }
 
-// itemsOf returns the items that wait for an approval, each with its own values. If the job runs on members, or the
-// server is of an older release, it returns only the names of the first few.
+// itemsOf returns the items that wait for an approval, each with its own values. If the job runs on members, it
+// returns only the names of the first few.
 func itemsOf(a *api.Approval, items []api.Execution) api.Field {
 	if len(items) == 0 && a.ItemCount > len(a.Items) {
 		return api.Field{Name: fmt.Sprintf("first of %d items", a.ItemCount), Value: a.Items}

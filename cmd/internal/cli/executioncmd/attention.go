@@ -16,7 +16,7 @@ import (
 
 // fetchRetryCure fetches the job's attention list, and returns the entry that [findRetryCure] finds in it.
 func fetchRetryCure(ctx context.Context, c *client.Client, job string) api.Attention {
-	all, _ := c.Attention(ctx, job) // an older member has no attention list
+	all, _ := c.Attention(ctx, job) // without it, only advice is missing
 	return findRetryCure(all, job)
 }
 
@@ -53,7 +53,7 @@ func warnOfProblems(cmd *cobra.Command, all []api.Attention, job string) bool {
 // warnOfUnexplained warns of the job's problems that do not concern the execution which why explains. Otherwise
 // `execution why JOB` could report today's success and hide yesterday's failure.
 func warnOfUnexplained(cmd *cobra.Command, c *client.Client, job string, why api.Why) {
-	all, _ := c.Attention(cmd.Context(), job) // an older member has no attention list
+	all, _ := c.Attention(cmd.Context(), job) // without it, only advice is missing
 	explained, _, _ := strings.Cut(why.Execution, ".")
 	others := slices.DeleteFunc(all, func(a api.Attention) bool { return explained != "" && a.Execution == explained })
 	warnOfProblems(cmd, others, job)
@@ -63,7 +63,7 @@ func warnOfUnexplained(cmd *cobra.Command, c *client.Client, job string, why api
 // before it. A chain is a sequence of executions that start one another through `needs`. A manual run begins a new
 // chain, whereas a retry continues the old one.
 func warnOfStoppedChains(cmd *cobra.Command, c *client.Client, job string) {
-	all, _ := c.Attention(cmd.Context(), job) // an older member has no attention list
+	all, _ := c.Attention(cmd.Context(), job) // without it, only advice is missing
 	before := slices.DeleteFunc(slices.Clone(all), func(a api.Attention) bool { return a.Cure.Job == job })
 	if warnOfProblems(cmd, before, job) {
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning: this execution begins a new chain, "+

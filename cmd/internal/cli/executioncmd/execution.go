@@ -42,7 +42,7 @@ func getCommand() *cobra.Command {
 		return output.Show(cmd, out,
 			func(ctx context.Context) (api.Execution, error) { return c.Execution(ctx, job, id) },
 			func(x api.Execution) printer.Table {
-				return executionTable([]api.Execution{x}, printer.Terminal(cmd.OutOrStdout()) != nil)
+				return executionTable([]api.Execution{x})
 			})
 	})
 	out.AddTo(cmd, true)
@@ -122,7 +122,7 @@ func waitCommand() *cobra.Command {
 // withShownTimes returns the text of an explanation, with the times in it converted to the zone that the terminal
 // shows.
 func withShownTimes(why api.Why) string {
-	if len(why.Sentences) == 0 || printer.Zone() == time.UTC { // an older member sends only the finished text
+	if len(why.Sentences) == 0 || printer.Zone() == time.UTC {
 		return why.Text
 	}
 	sentences := make([]string, len(why.Sentences))

@@ -127,7 +127,7 @@ func confirmUnstarted(cmd *cobra.Command, c *client.Client, id string, yes bool)
 	if yes || printer.Terminal(cmd.InOrStdin()) == nil {
 		return nil
 	}
-	ended, _ := c.Items(cmd.Context(), id, "failed,lost,cancelled,skipped") // fails on an older member
+	ended, _ := c.Items(cmd.Context(), id, "failed,lost,cancelled,skipped") // the request itself reports a failure
 	var names []string
 	for _, x := range ended {
 		if x.Item != "" && x.Attempt == 0 && x.Earlier == "" && !x.Marked && x.Reason != api.ReasonAway {

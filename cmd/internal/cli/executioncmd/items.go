@@ -36,7 +36,7 @@ func itemsCommand() *cobra.Command {
 		fetch := func(ctx context.Context) ([]api.Execution, error) { return list(ctx, id, states) }
 		if !out.IsCSV() {
 			return output.Show(cmd, out, fetch, func(all []api.Execution) printer.Table {
-				return itemTable(all, printer.Terminal(cmd.OutOrStdout()) != nil)
+				return itemTable(all)
 			})
 		}
 		if out.Watch {
@@ -73,12 +73,12 @@ func stateForPeople(x api.Execution) string {
 
 // itemTable lists items. For people, it shows each item's position in place of its ID: the position stays the same in
 // every repair, whereas 41.3 may become 42.0.
-func itemTable(all []api.Execution, forPeople bool) printer.Table {
+func itemTable(all []api.Execution) printer.Table {
 	t := printer.Table{
 		Columns:  []string{"ID", "ITEM", "STATE", "STARTED", "TOOK", "MEMBER", "ATTEMPT", "WHY", "CPU", "MEMORY", "VALUES"},
 		Optional: []string{"ATTEMPT", "STARTED", "MEMORY", "CPU"},
 	}
-	byPosition := forPeople && len(all) > 0 && all[0].Index != nil
+	byPosition := len(all) > 0 && all[0].Index != nil
 	if byPosition {
 		t.Columns[0] = "POSITION"
 	}
@@ -96,12 +96,10 @@ func itemTable(all []api.Execution, forPeople bool) printer.Table {
 		if x.Earlier != "" {
 			why = strings.TrimPrefix(why+"; see "+x.Earlier, "; ")
 		}
-		if forPeople {
-			x.State = stateForPeople(x)
-		}
+		x.State = stateForPeople(x)
 		t.Add(
 			x.ID, output.OrDash(api.ShortItem(x.Item)), x.State, x.StartedAt, tookCell(x),
-			output.OrDash(x.NodeName), x.Attempt, output.OrDash(why), cpuCell(x.Cost), memoryCell(x.Cost, forPeople),
+			output.OrDash(x.NodeName), x.Attempt, output.OrDash(why), cpuCell(x.Cost), memoryCell(x.Cost),
 			output.OrDash(api.DescribeValues(x.Values)),
 		)
 	}
@@ -170,10 +168,7 @@ func findItem(ctx context.Context, c *client.Client, id, name string) (string, e
 		return cmp.Or(items[i].Earlier, items[i].ID), nil
 	}
 	advice := "list them with orrery execution items " + id
-	if repaired := items[0].Repairs; repaired != "" && items[0].Index == nil {
-		// An older member lists only the items that the retry has run again.
-		advice = "it has only the items that did not succeed in execution " + repaired
-	} else if near := check.Nearest(name, names); near != "" {
+	if near := check.Nearest(name, names); near != "" {
 		advice = "did you mean " + near + "?"
 	}
 	return "", check.Errorf(check.NotFound, "execution %s has no item %q; %s", id, name, advice)

@@ -114,7 +114,7 @@ func (l *executionList) show(cmd *cobra.Command, c *client.Client) error {
 		list, err = c.ListExecutions(ctx, l.currentQuery())
 		return list.Executions, err
 	}, func(all []api.Execution) printer.Table {
-		return executionTable(all, printer.Terminal(cmd.OutOrStdout()) != nil)
+		return executionTable(all)
 	})
 	if err == nil && l.output.Format == "table" && !l.output.Watch {
 		l.printHiddenSkips(cmd, c)
@@ -197,7 +197,7 @@ func (l *executionList) hiddenSkips(ctx context.Context, c *client.Client) int {
 	return len(records)
 }
 
-func executionTable(all []api.Execution, forPeople bool) printer.Table {
+func executionTable(all []api.Execution) printer.Table {
 	t := printer.Table{
 		Columns: []string{
 			"ID", "JOB", "ITEM", "STATE", "ITEMS", "REASON", "CAUSE", "DUE", "STARTED", "TOOK", "MEMBER",
@@ -230,7 +230,7 @@ func executionTable(all []api.Execution, forPeople bool) printer.Table {
 			output.OrDash(api.DescribeValues(x.Values)),
 			output.OrDash(api.ListLeftOut(x.LeftOut, x.LeftOutCount)),
 			cpuCell(x.Cost),
-			memoryCell(x.Cost, forPeople),
+			memoryCell(x.Cost),
 		)
 	}
 	return t.WithoutEmpty("ITEM", "ITEMS", "DATE", "REPAIRED BY", "STARTED BY", "VALUES", "LEFT OUT", "CPU", "MEMORY")
@@ -268,11 +268,11 @@ func cpuCell(cost *api.Cost) string {
 
 // memoryCell formats the memory that an execution used. It rounds up, so that an upper bound such as "≤3MiB" stays
 // true. People see no such bound, because it is the size of the supervisor and says nothing about the command.
-func memoryCell(cost *api.Cost, forPeople bool) string {
+func memoryCell(cost *api.Cost) string {
 	if cost == nil {
 		return "-"
 	}
-	if cost.MemoryAtMost && forPeople {
+	if cost.MemoryAtMost {
 		return "little"
 	}
 	mib := math.Ceil(float64(cost.MemoryBytes) / (1 << 20))

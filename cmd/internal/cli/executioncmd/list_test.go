@@ -21,15 +21,14 @@ var noon = time.Date(2027, 1, 31, 12, 0, 0, 0, time.UTC)
 func TestMemoryIsRoundedUp(t *testing.T) {
 	for want, cost := range map[string]*api.Cost{
 		"-":      nil,
-		"≤21MiB": {MemoryBytes: 20<<20 + 1, MemoryAtMost: true},
 		"1.0GiB": {MemoryBytes: 1<<30 - 1},
 		"1.1GiB": {MemoryBytes: 1<<30 + 1},
 	} {
-		if got := memoryCell(cost, false); got != want {
+		if got := memoryCell(cost); got != want {
 			t.Errorf("%+v is shown as %s, want %s", cost, got, want)
 		}
 	}
-	if got := memoryCell(&api.Cost{MemoryBytes: 63 << 20, MemoryAtMost: true}, true); got != "little" {
+	if got := memoryCell(&api.Cost{MemoryBytes: 63 << 20, MemoryAtMost: true}); got != "little" {
 		t.Errorf("people see the supervisor's size as %s", got)
 	}
 }
@@ -38,7 +37,7 @@ func TestTheMembersThatWereLeftOutAreShown(t *testing.T) {
 	parts := api.FromExecution(&orrerypb.ExecutionRecord{
 		Id: 7, Slots: []*orrerypb.SlotRecord{{}, {}}, Absent: []string{"w1", "w2"}, AbsentCount: 2,
 	})
-	if columns := executionTable(parts, false).Columns; columns[len(columns)-1] != "LEFT OUT" {
+	if columns := executionTable(parts).Columns; columns[len(columns)-1] != "LEFT OUT" {
 		t.Errorf("the table has %v", columns)
 	}
 	var csv strings.Builder
@@ -78,7 +77,7 @@ func TestNarrowTablesDropOptionalColumns(t *testing.T) {
 		Cause:   "scheduled",
 		Due:     noon,
 	}
-	all := executionTable([]api.Execution{lost, waits}, false)
+	all := executionTable([]api.Execution{lost, waits})
 	if exit := all.Rows[0][len(all.Columns)-1]; exit != "-" {
 		t.Errorf("the exit code of a lost execution is %s", exit)
 	}

@@ -1,12 +1,10 @@
 package executioncmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -129,7 +127,7 @@ func (r *retryFlags) retryJobs(cmd *cobra.Command, c *client.Client, jobs []stri
 			}
 			return r.finish(cmd, c, id)
 		}
-		problems, _ := c.Attention(ctx, job) // an older member has no attention list
+		problems, _ := c.Attention(ctx, job) // without it, only advice is missing
 		if a := findRetryCure(problems, job); a.Cure.Execution != "" {
 			// This includes a failure for which dependent jobs still wait, even if the job has run on its own since.
 			if len(r.values) == 0 { // values may select another execution
@@ -163,11 +161,8 @@ func (r *retryFlags) retryJobs(cmd *cobra.Command, c *client.Client, jobs []stri
 func (r *retryFlags) confirmUnlisted(cmd *cobra.Command, c *client.Client, failure api.Execution) error {
 	fmt.Fprintf(cmd.ErrOrStderr(), "the latest failure of %s is execution %d, created at %s\n",
 		failure.JobName, failure.Group, printer.Time(failure.CreatedAt))
-	if failure.RepairedBy != "" {
+	if failure.RepairedBy != "" || failure.Dismissed || (failure.Owed && failure.Booking == "") {
 		return nil
-	}
-	if failure.Dismissed || (failure.Owed && failure.Booking == "") {
-		return checkClusterDecides(cmd.Context(), c, failure)
 	}
 	query := client.ExecutionQuery{Job: failure.JobName, State: "running,backoff,succeeded", Limit: 1, NoArchive: true}
 	latest, err := c.Executions(cmd.Context(), query)
@@ -176,20 +171,6 @@ func (r *retryFlags) confirmUnlisted(cmd *cobra.Command, c *client.Client, failu
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "warning: the job has run again since, as execution %d\n", latest[0].Group)
 	return prompt.Confirm(cmd, r.yes, fmt.Sprintf("Retry execution %d anyway?", failure.Group))
-}
-
-// checkClusterDecides returns an error with the code Conflict if the cluster would retry a failure without a look at
-// its work, because the member that answers or the leader runs release 1.2.0, which calls itself 1.1.0.
-func checkClusterDecides(ctx context.Context, c *client.Client, failure api.Execution) error {
-	self, errSelf := c.Agent(ctx)
-	leader, errLeader := c.Leader(ctx)
-	isOld := strings.HasPrefix(self.Agent["version"], "1.1.") || strings.HasPrefix(leader.Version, "1.1.")
-	if err := cmp.Or(errSelf, errLeader); err != nil || !isOld {
-		return err
-	}
-	return check.Errorf(check.Conflict,
-		"job %q has nothing to retry; to run its latest failure anyway, use orrery execution retry %d",
-		failure.JobName, failure.Group)
 }
 
 // latestFailure returns the latest execution of a job that has failed or was lost.

@@ -10,12 +10,10 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
-func TestPeopleSeeThePositionOfAnItemAndScriptsItsID(t *testing.T) {
+func TestAnItemIsShownWithItsPositionInTheList(t *testing.T) {
 	repaired := []api.Execution{{ID: "42.0", Item: "acme", Index: new(3), State: "running"}}
-	for forPeople, want := range map[bool]string{true: "#3", false: "42.0"} {
-		if got := fmt.Sprint(itemTable(repaired, forPeople)); !strings.Contains(got, want) {
-			t.Errorf("want %s in %s", want, got)
-		}
+	if got := fmt.Sprint(itemTable(repaired)); !strings.Contains(got, "#3") {
+		t.Errorf("no #3 in %s", got)
 	}
 }
 

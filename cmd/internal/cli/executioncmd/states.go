@@ -36,7 +36,7 @@ func (s *stateFlags) addFlags(cmd *cobra.Command) {
 }
 
 // states returns the states that the flags select, comma-separated, or "" for all. It expands words such as "waiting"
-// into the API's states, because older members do not know those words.
+// into the API's states.
 func (s *stateFlags) states() (string, error) {
 	switch {
 	case s.words != "" && (s.failed || s.unrepaired):

@@ -94,7 +94,6 @@ func additions(job, stored api.Job, ownedFields []string) (all []addition) {
 	stored = stored.Folded()
 	for _, f := range stored.Definition() {
 		switch {
-		case f.Name == "legacy": // legacy says how to read the stored options, which the import replaces
 		case f.Name == "executor_config":
 			all = append(all, addedKeys(f.Name, func(j *api.Job) *map[string]string {
 				return (*map[string]string)(&j.ExecutorConfig)

@@ -66,10 +66,8 @@ func readDkron(text []byte, zone string) (*conversion, error) {
 	notes := remarks{}
 	for _, j := range jobs {
 		notes.convert(&j, zone)
-		if j.Executor == option.ExecutorKubernetes {
-			// In Dkron, the executor "kubernetes" is a plugin. Under these older rules the name still means that
-			// plugin, and not Orrery's built-in executor.
-			j.Rules = int(schedule.Rules7)
+		if j.Executor == option.ExecutorKubernetes { // in Dkron it is a plugin, and not the built-in executor
+			j.Executor = option.PluginKubernetes
 		}
 		domain, err := j.ToDomain(job.ClusterConfig{Compat: schedule.CompatDkron})
 		if err != nil {
@@ -234,7 +232,7 @@ func sameArguments(command, theirs string) bool {
 
 // checkPlugins notes the plugins that a job needs.
 func (r remarks) checkPlugins(j job.Job) {
-	set, ok := option.OfExecutor(job.ExecutorUnder(j.Executor, j.Rules))
+	set, ok := option.OfExecutor(j.Executor)
 	if !ok || set.Later || set.Plugin {
 		r.add(executorPlugin, j.Name)
 	}

@@ -123,7 +123,6 @@ func (f *importFlags) finish(cmd *cobra.Command, c *client.Client, found *conver
 	if f.apply {
 		err = found.apply(cmd, c, found.jobs)
 	} else {
-		definitions.HintAtKeys(cmd)
 		err = definitions.Export(cmd.OutOrStdout(), f.format, definitions.ShownKeys(cmd), found.jobs, found.named...)
 	}
 	if err != nil {

@@ -73,7 +73,6 @@ func kubernetesCommand(namespaceTag string) *cobra.Command {
 		i.nextSteps = i.switchSteps
 		return &i.conversion, nil
 	})
-	definitions.DefaultToKeys(cmd, api.KeysOrrery) // this command never printed Dkron's keys, so no script expects them
 	f := cmd.Flags()
 	f.StringVar(&i.zone, "timezone", "", "time zone of CronJobs that name none (default: UTC)")
 	addTagFlag(cmd, &i.tags)

@@ -61,7 +61,7 @@ func applyCommand() *cobra.Command {
 // a caution, such as one that deletes history. It saves the request for a plan if neither can happen.
 func confirmPlan(cmd *cobra.Command, c *client.Client, wanted api.Declaration, yes bool) error {
 	if !wanted.Prune && !wanted.PruneScope &&
-		!slices.ContainsFunc(wanted.Jobs, func(j api.Job) bool { return j.MayNeedCaution() }) {
+		!slices.ContainsFunc(wanted.Jobs, func(j api.Job) bool { return j.History != 0 }) {
 		return nil
 	}
 	plan, err := c.Plan(cmd.Context(), wanted)

@@ -45,14 +45,9 @@ func acknowledgeCommand() *cobra.Command {
 			return err
 		}
 		request := api.Acknowledge{Note: note, For: api.Duration(span)}
-		// An explicit --for makes the acknowledgement outlast a success of the job. Older members refuse the field
-		// Lasting, so set it only if the duration does not imply it, and retry without it below.
-		request.Lasting = cmd.Flags().Changed("for") && !request.IsLasting()
+		// An explicit --for makes the acknowledgement outlast a success of the job.
+		request.Lasting = cmd.Flags().Changed("for")
 		all, err := c.Acknowledge(cmd.Context(), name, request)
-		if request.Lasting && check.CodeOf(err) == check.Invalid {
-			request.Lasting = false
-			all, err = c.Acknowledge(cmd.Context(), name, request)
-		}
 		for _, a := range all {
 			if a.Acknowledged != nil {
 				fmt.Fprintln(cmd.OutOrStdout(), printer.Plain(describe.AcknowledgedProblem(a)))

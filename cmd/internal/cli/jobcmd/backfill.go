@@ -90,7 +90,7 @@ func backfillCommand() *cobra.Command {
 			}
 			return all, err
 		}, func(all []api.BackfillJob) printer.Table {
-			return backfillTable(all, printer.Terminal(cmd.OutOrStdout()) != nil)
+			return backfillTable(all)
 		})
 		if err == nil && out.Format == "table" {
 			printFailedDates(cmd.ErrOrStderr(), all)
@@ -301,8 +301,8 @@ func sumBackfills(all []api.BackfillJob) (sum api.BackfillJob) {
 }
 
 // backfillTable returns a row for each job. On a terminal, DATES TO REPEAT has only the failed dates that still need a
-// run. In a pipe it has all failed dates, as existing scripts expect.
-func backfillTable(all []api.BackfillJob, onTerminal bool) printer.Table {
+// run.
+func backfillTable(all []api.BackfillJob) printer.Table {
 	t := printer.Table{
 		Columns: []string{
 			"JOB", "RUNS", "FROM", "TO", "FIRST DUE", "LAST DUE", "WAITING", "RUNNING",
@@ -312,9 +312,7 @@ func backfillTable(all []api.BackfillJob, onTerminal bool) printer.Table {
 	}
 	for _, b := range all {
 		dates := b.FailedDates
-		if onTerminal {
-			dates = datesLeft(b)
-		}
+		dates = datesLeft(b)
 		t.Add(
 			b.Job,
 			b.Total,

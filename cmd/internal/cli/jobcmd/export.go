@@ -41,10 +41,6 @@ func exportCommand() *cobra.Command {
 				return err
 			}
 		}
-		if err := addFormerRules(cmd.Context(), c, cmd.ErrOrStderr(), jobs, named); err != nil {
-			return err
-		}
-		definitions.HintAtKeys(cmd)
 		return definitions.Export(cmd.OutOrStdout(), format, definitions.ShownKeys(cmd), jobs, named...)
 	})
 	definitions.AddKeysFlag(cmd)

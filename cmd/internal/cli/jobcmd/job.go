@@ -27,7 +27,7 @@ func Command(importCommand *cobra.Command) *cobra.Command {
 		attentionCommand(), acknowledgeCommand(), dismissCommand(),
 		backfillCommand(), rerunEarlyCommand(), nextCommand(), executioncmd.JobHistoryCommand(), validateCommand(),
 		versionsCommand(), diffCommand(), restoreCommand(),
-		exportCommand(), importCommand, droppedCommand())
+		exportCommand(), importCommand)
 }
 
 func deleteCommand() *cobra.Command {

@@ -128,12 +128,12 @@ func getCommand() *cobra.Command {
 	cmd := connect.WithClient(&cobra.Command{
 		Use:   "get NAME",
 		Short: "Show a job",
-		Long: "Show a job. On a terminal, print its state and the keys that its definition sets. With --output, or to a\n" +
-			"file or pipe, print every field of the API. For only the definition, use `job export NAME`.",
+		Long: "Show a job: its state, and the keys that its definition sets. With --output, print every field\n" +
+			"of the API. For only the definition, use `job export NAME`.",
 		Args:              command.CheckArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: complete.Names(lookup.JobNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
-		if printer.Terminal(cmd.OutOrStdout()) != nil && !cmd.Flags().Changed("output") {
+		if !cmd.Flags().Changed("output") {
 			return output.Show(cmd, out, func(ctx context.Context) (api.Fields, error) {
 				j, err := c.Job(ctx, names[0])
 				if err == nil {
@@ -195,8 +195,7 @@ func jobListTable(ctx context.Context, c *client.Client, q client.JobQuery, all 
 }
 
 // attentionByJob returns the most urgent problem of each job, by job name. An acknowledged problem is chosen only if
-// the job has no unacknowledged one. The map is empty if the attention list cannot be read, as from a member of an
-// older release.
+// the job has no unacknowledged one. The map is empty if the attention list cannot be read.
 func attentionByJob(ctx context.Context, c *client.Client) map[string]api.Attention {
 	all, _ := c.Attention(ctx, "")
 	byJob := map[string]api.Attention{}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 
@@ -116,7 +115,6 @@ func scheduleInFiles(
 	jobs, err := definitions.Validate(all, cfg)
 	for _, job := range jobs {
 		if job.Name == name {
-			noteAssumedRules(cmd.ErrOrStderr(), job)
 			return job.ScheduleSpec(api.WithNamed(cfg, all.Named()), time.Now()), nil
 		}
 	}
@@ -202,14 +200,5 @@ func dueTable(zone *time.Location, dated bool) func([]api.Occurrence) printer.Ta
 			t.Add(o.Due, local, output.OrDash(o.Touched), date, output.OrDash(strings.Join(o.Notes, "; ")))
 		}
 		return t.WithoutEmpty("LOCAL TIME", "DATE", "NOTES")
-	}
-}
-
-// noteAssumedRules prints a note if the due times of a job from a file depend on rules that the file does not name. A
-// stored job of the same name may have earlier rules, and keeps them when the file is applied.
-func noteAssumedRules(w io.Writer, j job.Job) {
-	if j.Rules == 0 && job.CountsWorkingDates(j) {
-		fmt.Fprintf(w, "note: these due times follow the current release's rules; "+
-			"a job that an earlier release stored may have others: see orrery job next %s\n", j.Name)
 	}
 }

@@ -66,7 +66,6 @@ func showPlan(
 		}
 	}
 	if diffs {
-		definitions.HintAtKeys(cmd)
 		err = cmp.Or(diffPlan(cmd, c, plan, wanted.Jobs), err)
 	}
 	return changes, flags.Set.WithPositions(err)

@@ -59,7 +59,6 @@ func validateCommand() *cobra.Command {
 				checked[i].Warnings = append(v.Warnings, notInherited(jobs[i], jobEnv)...)
 				reword := func(warning string) string { return all.Jobs[i].Reword(warning).Message }
 				output.PrintWarnings(cmd.ErrOrStderr(), "job", v.Name, output.FormatEach(checked[i].Warnings, reword))
-				noteAssumedRules(cmd.ErrOrStderr(), jobs[i])
 			}
 			return output.Show(cmd, out, func(context.Context) ([]validJob, error) { return checked, nil },
 				func(all []validJob) printer.Table {

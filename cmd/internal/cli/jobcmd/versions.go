@@ -76,7 +76,6 @@ func diffCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		definitions.HintAtKeys(cmd)
 		keys := definitions.ShownKeys(cmd)
 		changes, err := diffYAML(versionLabel(from), keys.Job(from.Job), versionLabel(to), keys.Job(to.Job))
 		if err != nil {

@@ -3,8 +3,6 @@ package logscmd
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"sort"
 	"time"
@@ -31,32 +29,11 @@ func (f *follower) latest() (client.History, error) {
 	if len(f.jobs) == 0 {
 		return f.listEach(q, everyJob)
 	}
-	list, err := f.listEach(q, f.jobs)
-	if !errors.Is(err, client.ErrNoPatterns) {
-		return list, err
-	}
-	fmt.Fprintln(f.cmd.ErrOrStderr(), "warning:", err)
-	list, err = f.listExisting(q)
-	list.Warn(client.ErrNoPatterns.Error())
-	return list, err
+	return f.listEach(q, f.jobs)
 }
 
 // everyJob makes [follower.listEach] read the list of all jobs.
 var everyJob = []string{""}
-
-// listExisting lists executions through an older member that cannot filter by pattern. It expands the patterns against
-// the current jobs, so it misses deleted jobs and former names.
-func (f *follower) listExisting(q client.ExecutionQuery) (client.History, error) {
-	jobs, err := lookup.MatchJobs(f.cmd.Context(), f.client, f.jobs)
-	if err != nil {
-		return client.History{}, err
-	}
-	if len(jobs) > maxJobQueries {
-		jobs = everyJob
-		q.Limit = max(q.Limit, maxExecutions)
-	}
-	return f.listEach(q, jobs)
-}
 
 // listEach runs the query for each name or pattern in jobs, and merges the results, keeping the latest executions up to
 // the limit. It also merges what the results say about missing history: known gaps are among the Warnings, and

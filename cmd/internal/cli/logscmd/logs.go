@@ -22,7 +22,6 @@ const (
 	defaultExecutions = 10      // default number of executions
 	maxExecutions     = 1000    // default number of executions with --since or --grep
 	maxLimit          = 100_000 // the highest --limit; such a list takes a few hundred MB
-	maxJobQueries     = 50      // up to this many jobs are queried one by one; more share one query
 	defaultTail       = 10      // default number of existing lines with --follow
 )
 

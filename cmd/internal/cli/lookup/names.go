@@ -35,7 +35,7 @@ func SecretNames(ctx context.Context, c *client.Client) ([]string, error) {
 // ScopeNames returns the sorted names of all scopes: the defined ones, and those that jobs use without a definition.
 // The list includes "" if a job has no scope.
 func ScopeNames(ctx context.Context, c *client.Client) ([]string, error) {
-	defined, _ := DefinitionNames(ctx, c, api.KindScope) // fails on an older member, which has no defined scopes
+	defined, _ := DefinitionNames(ctx, c, api.KindScope) // the next request reports a failure
 	jobs, err := c.Jobs(ctx, client.JobQuery{})
 	all := append(defined, output.FormatEach(jobs, func(j api.Job) string { return j.Scope })...)
 	return slices.Compact(slices.Sorted(slices.Values(all))), err

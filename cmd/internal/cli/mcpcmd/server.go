@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
@@ -94,7 +93,7 @@ func (ts *toolServer) server() *mcp.Server {
 				if r.Extra != nil && r.Extra.Header != nil {
 					// The call came over HTTP, so use the caller's token. [toolServer.authenticated] has checked it.
 					to.Config.Token = bearerToken(r.Extra.Header)
-				} else if _, err := ts.checkReadOnly(ctx, to); err != nil {
+				} else if _, err := ts.checkToken(ctx, to); err != nil {
 					return nil, nil, connect.WithHint(err)
 				}
 				answer, failed := t.call(ctx, ts.run, to.Config, input)
@@ -108,21 +107,13 @@ func (ts *toolServer) server() *mcp.Server {
 	return s
 }
 
-// checkReadOnly verifies that the member accepts the token and honours the request to allow only reading. needsToken
-// reports whether the cluster requires tokens at all.
-func (ts *toolServer) checkReadOnly(ctx context.Context, to connect.Flags) (needsToken bool, err error) {
+// checkToken verifies that the member accepts the token. needsToken reports whether the cluster requires tokens at all.
+func (ts *toolServer) checkToken(ctx context.Context, to connect.Flags) (needsToken bool, err error) {
 	c, err := to.Dial(ts.cmd)
 	if err != nil {
 		return false, err
 	}
 	session, err := c.Session(ctx)
-	if err == nil && slices.Contains([]string{"run", "write", "admin"}, session.Scope) {
-		err = check.Errorf(
-			client.Denied,
-			"%s runs an older release, which cannot limit a token to reading: use a token with the role read",
-			session.Member,
-		)
-	}
 	return session.Tokens, err
 }
 
@@ -167,7 +158,7 @@ func (ts *toolServer) authenticated(next http.Handler) http.Handler {
 		var needsToken bool
 		var err error = check.Errorf(client.Denied, "no token: expected the header Authorization: Bearer <token>")
 		if text.Unquoted(to.Config.Token) != "" { // with an empty token, Dial would use this process's credentials
-			needsToken, err = ts.checkReadOnly(r.Context(), to)
+			needsToken, err = ts.checkToken(r.Context(), to)
 		}
 		switch {
 		case check.CodeOf(err) == client.Denied:

@@ -230,8 +230,7 @@ func ResumeCommand() *cobra.Command {
 		case name != "" && check.CodeOf(err) == check.NotFound:
 			return fmt.Errorf("%w; to resume a disabled job, use orrery job enable %s", err, name)
 		case err != nil && !plain:
-			// Only a plain `orrery resume` continues without the list of missed due times, which older members cannot
-			// give.
+			// Only a plain `orrery resume` continues without the list of missed due times.
 			return err
 		case len(held.Jobs) > 0 && held.Jobs[0].First.After(time.Now()):
 			// The pause has not begun, so nothing was missed.

@@ -165,7 +165,7 @@ func (s *sourceFlags) readSnapshot(day *rehearse.Rehearsal, cmd *cobra.Command) 
 		return err
 	}
 	defer f.Close()
-	state, err := backupcmd.ReadState(bufio.NewReader(f))
+	state, err := backupcmd.ReadState(cmd.Context(), bufio.NewReader(f), cmd.ErrOrStderr())
 	if err != nil {
 		return fmt.Errorf("%s: %w", s.snapshot, err)
 	}
@@ -187,7 +187,7 @@ func (s *sourceFlags) readCluster(day *rehearse.Rehearsal, cmd *cobra.Command) e
 	day.Members = rehearse.MembersOf(members)
 	from, to := io.Pipe()
 	go func() { to.CloseWithError(c.Snapshot(cmd.Context(), to)) }()
-	state, err := backupcmd.ReadState(from)
+	state, err := backupcmd.ReadState(cmd.Context(), from, cmd.ErrOrStderr())
 	if _, newer := errors.AsType[*snapshotfile.Newer](err); newer {
 		err = check.Errorf(
 			check.Conflict, "the cluster runs a later release than this program: upgrade this program, "+

@@ -2,17 +2,14 @@ package settingcmd
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/prompt"
-	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // confirmSettings prints the history that the changes would delete and the jobs that they would move. If there are any
@@ -38,31 +35,6 @@ func effectsOf(ctx context.Context, c *client.Client, changes client.Settings) (
 		return nil, err
 	}
 	wanted := current.With(changes)
-	plan, isKnown, err := c.PlanSettings(ctx, wanted)
-	if err != nil || isKnown {
-		return plan.Effects, err
-	}
-	return possibleEffects(configOf(current), configOf(wanted)), nil
-}
-
-// possibleEffects stands in for the plan of a member that is too old to make one.
-func possibleEffects(before, after job.ClusterConfig) (lines []string) {
-	const unknown = "; the member runs an older release, which cannot list them"
-	if after.HistoryMaxAge < before.HistoryMaxAge || after.HistoryMaxBytes < before.HistoryMaxBytes {
-		lines = append(lines, "this can delete executions"+unknown)
-	}
-	if after.RequestsMaxAge < before.RequestsMaxAge || after.RequestsKept < before.RequestsKept {
-		lines = append(lines, "the cluster will remember fewer write requests: "+
-			"if a client resends a request that is no longer remembered, it takes effect twice")
-	}
-	if after.Zone != before.Zone || after.Compat != before.Compat || after.DkronPlacement != before.DkronPlacement {
-		lines = append(lines, "this can change when or where jobs run"+unknown)
-	}
-	return lines
-}
-
-func configOf(all client.Settings) job.ClusterConfig {
-	data, _ := json.Marshal(all)                              // the values are JSON already
-	cfg, _ := valueOrZero[api.ClusterConfig](data).ToDomain() // the member refuses invalid values
-	return cfg.WithDefaults()
+	plan, err := c.PlanSettings(ctx, wanted)
+	return plan.Effects, err
 }

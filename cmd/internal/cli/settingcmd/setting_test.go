@@ -1,9 +1,6 @@
 package settingcmd
 
 import (
-	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"reflect"
 	"strings"
 	"testing"
@@ -48,24 +45,6 @@ func TestWrongSettingsAreExplained(t *testing.T) {
 	} {
 		if _, err := parseSettings(strings.Fields(args)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", args, err, want)
-		}
-	}
-}
-
-func TestAnOlderMemberStillMakesTheUserConfirmALoss(t *testing.T) {
-	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/v1/cluster/config" {
-			http.NotFound(w, r)
-			return
-		}
-		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprint(w, `{"history_max_age":"720h"}`)
-	}))
-	defer old.Close()
-	for age, asks := range map[string]bool{"3d": true, "90d": false} {
-		_, said, code := clitest.Run(t, Command(), "", "setting", "set", "history_max_age", age, "--addr", old.URL)
-		if (code != 0) != asks || strings.Contains(said, "can delete executions") != asks {
-			t.Errorf("%s: exit code %d\n%s", age, code, said)
 		}
 	}
 }

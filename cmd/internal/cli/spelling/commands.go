@@ -15,24 +15,22 @@ import (
 // Synonyms maps a hidden spelling to the command that it runs, with any flags that it implies. Callers must not change
 // the map.
 var Synonyms = map[string]string{
-	// Spellings of earlier releases, which must keep working.
+	// Dkron's spellings.
 	"leave":            "member leave",
-	"member remove":    "member delete",
 	"raft remove-peer": "raft delete-peer",
-	"secret remove":    "secret delete --yes", // this spelling never asked for confirmation
-	"token revoke":     "token delete",
 
 	// Spellings that people guess.
-	"apply":      "job apply",
-	"plan":       "job plan",
-	"run":        "job run",
-	"why":        "execution why",
-	"retry":      "execution retry",
-	"job logs":   "execution logs",
-	"job why":    "execution why",
-	"job wait":   "execution wait",
-	"job status": "job get",
-	"pause end":  "resume",
+	"apply":        "job apply",
+	"plan":         "job plan",
+	"run":          "job run",
+	"why":          "execution why",
+	"retry":        "execution retry",
+	"job logs":     "execution logs",
+	"job why":      "execution why",
+	"job wait":     "execution wait",
+	"job status":   "job get",
+	"token revoke": "token delete",
+	"pause end":    "resume",
 }
 
 // verbSynonyms maps a verb to its aliases, which apply in every group that has the verb: `job rm` and `secret rm` both

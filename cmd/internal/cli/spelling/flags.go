@@ -9,7 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 )
 
-// flagSynonym is a hidden spelling of a flag, such as --withdraw for --undo, or of a flag with a fixed value, such as
+// flagSynonym is a hidden spelling of a flag, such as --labels for --label, or of a flag with a fixed value, such as
 // --json for --output json.
 type flagSynonym struct {
 	spelling, flag string
@@ -19,12 +19,9 @@ type flagSynonym struct {
 // flagSynonyms lists the hidden spellings of flags. Each is added to every command that has the real flag in its help,
 // unless the command already has a flag with that spelling.
 var flagSynonyms = []flagSynonym{
-	// Spellings of earlier releases, which must keep working.
-	{spelling: "withdraw", flag: "undo"},
 	{spelling: "state", flag: "status"}, // in the API, jobs have a status and executions have a state
 	{spelling: "status", flag: "state"},
 
-	// Spellings that people guess.
 	{spelling: "labels", flag: "label"},
 	{"json", "output", "json"},
 	{"yaml", "output", "yaml"},

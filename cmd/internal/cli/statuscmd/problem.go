@@ -89,7 +89,11 @@ func problemAcknowledgeCommand() *cobra.Command {
 			} else {
 				f, err = c.AcknowledgeProblem(cmd.Context(), id, api.Acknowledge{Note: note, For: api.Duration(span)})
 			}
-			if err == nil {
+			switch {
+			case err != nil:
+			case !withdraw && f.Acknowledged == nil: // the acknowledgement has ended the problem
+				fmt.Fprintln(cmd.OutOrStdout(), printer.Plain(id), "is settled")
+			default:
 				fmt.Fprintln(cmd.OutOrStdout(), printer.Plain(describeKnown(f)))
 			}
 			all = errors.Join(all, err)

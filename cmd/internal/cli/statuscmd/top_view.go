@@ -140,9 +140,6 @@ func (v *topView) summary(now time.Time) []styledLine {
 		all = append(all, styledLine{"update failed, showing old data: " + v.err.Error(), styleBad})
 	}
 	problems := v.OtherProblems
-	if v.Attention == nil { // an older member does not list the problems of jobs separately
-		problems = v.Problems
-	}
 	for _, problem := range problems {
 		if !slices.ContainsFunc(v.causes(), func(f api.Finding) bool { return f.Text == problem }) {
 			all = append(all, styledLine{"- " + problem, ""})
@@ -157,9 +154,6 @@ func (v *topView) summary(now time.Time) []styledLine {
 	})
 	switch {
 	case v.JobsUnknown:
-	case v.At.IsZero(): // an older member does not send the detailed counts
-		all = append(all,
-			styledLine{fmt.Sprintf("jobs: %d; running or waiting executions: %d", v.Jobs, v.Open), styleFaint})
 	default:
 		all = append(all, styledLine{
 			fmt.Sprintf("jobs: %d; running: %d, waiting: %d, retrying: %d; in the last hour: %d succeeded, %d failed",

@@ -78,7 +78,6 @@ func TestTopLeavesOutOnlyTheProblemsThatItLists(t *testing.T) {
 			t.Errorf("got\n%s\nwant\n%s", got, want)
 		}
 	}
-	expect("- job f runs on both sides\n- job f failed") // an older release has no list
 	v.Attention = []api.Attention{{Job: "f", Kind: "failed", Stranded: []string{"g"}}}
 	v.AllAttention = 9
 	expect("- job f runs on both sides\nATTENTION FOR SINCE CAUSE CURE and 7 more")

@@ -74,10 +74,10 @@ func InScheduleZone(cmd *cobra.Command, c *client.Client, schedule, timezone str
 	return r
 }
 
-// Normalize returns the value of a flag in a form that members of all releases accept. A time with a named zone, such
-// as "2027-03-01 08:00 Europe/Berlin", becomes RFC 3339; an unknown zone is a usage error. Any other text, such as a
-// duration, is returned unchanged. For a time without a zone, a note on stderr says which zone applies. flag is the
-// flag's name without dashes.
+// Normalize returns the value of a flag in a form that the API accepts. A time with a named zone, such as "2027-03-01
+// 08:00 Europe/Berlin", becomes RFC 3339; an unknown zone is a usage error. Any other text, such as a duration, is
+// returned unchanged. For a time without a zone, a note on stderr says which zone applies. flag is the flag's name
+// without dashes.
 func (r Reader) Normalize(flag, text string) (string, error) {
 	var t api.Time
 	err := t.UnmarshalText([]byte(text))

@@ -22,7 +22,7 @@ func ServerOf(r *http.Request) string { return r.URL.Query().Get("server") }
 func (h *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) { h.serve(w, r, addressOf(r)) }
 
 // ServeRelayed is [Hub.ServeHTTP] for a request that a [Relay] has passed on. It believes the relay about the worker's
-// address, so only members may reach it. Release 1.1.0 names none.
+// address, so only members may reach it.
 func (h *Hub) ServeRelayed(w http.ResponseWriter, r *http.Request) {
 	h.serve(w, r, r.Header.Get(headerAddress))
 }
@@ -99,7 +99,7 @@ func (h *Hub) authenticate(who hello, key Key, wantsLink bool) (*workerState, []
 	switch {
 	case !caughtUp || h.servers == nil:
 		return nil, nil, refuse(ReasonLater, "the server has no leader yet, or is catching up with the cluster")
-	case known && s.record.GetReleased(): // a worker of release 1.1.0 logs this, and keeps trying
+	case known && s.record.GetReleased():
 		return nil, nil, refuse(reasonReleased, "%v: empty its data-dir, and start it with a valid token", ErrReleased)
 	case known && s.record.GetRemovedNs() != 0, !known && succeeded:
 		return nil, nil, refuse(reasonRemoved, "%v", ErrRemoved)

@@ -123,8 +123,8 @@ type view struct {
 	Remote      placement.Remote `json:"remote"`  // the worker's record
 }
 
-// HeaderRefusal has the [Reason] in each refusal by a member, whose body is one line. A response without it comes
-// from a proxy or an older release.
+// HeaderRefusal has the [Reason] in each refusal by a member, whose body is one line. A response without it comes from
+// a proxy.
 const HeaderRefusal = "Orrery-Refusal"
 
 // headerLatest has, with reasonSuperseded, the latest incarnation that the server has seen.

@@ -103,7 +103,7 @@ func diagnoseResponse(r *http.Response) *refusal {
 	case r.StatusCode == http.StatusNotFound:
 		return refuse(
 			reasonNotServed,
-			"it does not serve %s: upgrade all members to a release with remote workers, or correct the URL",
+			"it does not serve %s: correct the URL, or the rules of the proxy",
 			Path,
 		)
 	default:

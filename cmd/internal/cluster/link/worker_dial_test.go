@@ -43,7 +43,7 @@ func TestANewWorkerEndsWithTheCauseAndTheCure(t *testing.T) {
 	}
 	older := serve("https", 404, "")
 	for want, cfg := range map[string]WorkerConfig{
-		"upgrade all members":               {URL: older, Roots: roots},
+		"correct the URL":                   {URL: older, Roots: roots},
 		"unknown authority: set connect-ca": {URL: older, Roots: x509.NewCertPool()},
 		"does not serve HTTPS":              {URL: serve("http", 200, "")},
 		"set connect to the final URL":      {URL: serve("https", 307, older.String()), Roots: roots},

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/convert"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
 	"github.com/orrery-scheduler/orrery/internal/check"
@@ -139,7 +140,7 @@ func (l *Log) Restore(ctx context.Context, r io.Reader, terms Terms) (done resto
 			end()
 		}
 	}()
-	backup, term, err := l.readBackup(what, r)
+	backup, term, err := l.readBackup(ctx, what, r)
 	if err != nil {
 		return done, err
 	}
@@ -211,7 +212,7 @@ func (l *Log) PlanRestore(ctx context.Context, r io.Reader, terms Terms) (restor
 		return restore.Result{}, check.Errorf(check.Unavailable, "%s: another restore is in progress", what)
 	}
 	defer l.replacing.Store(false)
-	backup, _, err := l.readBackup(what, r)
+	backup, _, err := l.readBackup(ctx, what, r)
 	if err != nil {
 		return restore.Result{}, err
 	}
@@ -232,25 +233,12 @@ func (l *Log) PlanRestore(ctx context.Context, r io.Reader, terms Terms) (restor
 }
 
 // readBackup returns the state in a snapshot, and the term in which this server leads.
-func (l *Log) readBackup(what string, r io.Reader) (backup *store.State, term uint64, err error) {
+func (l *Log) readBackup(ctx context.Context, what string, r io.Reader) (backup *store.State, term uint64, err error) {
 	if term = l.leaderTerm(); term == 0 {
 		return nil, 0, check.Errorf(check.Unavailable, "%s: this server is not the leader", what)
 	}
-	backup, err = readState(r)
+	backup, err = convert.ReadSnapshot(ctx, r, l.log)
 	return backup, term, err
-}
-
-// readState returns the state in a snapshot. The caller closes it.
-func readState(r io.Reader) (*store.State, error) {
-	state, err := store.Open()
-	if err != nil {
-		return nil, err
-	}
-	if err := state.Restore(r); err != nil {
-		_ = state.Close()
-		return nil, err
-	}
-	return state, nil
 }
 
 // readCurrent returns what a restored backup inherits from the current state.
@@ -286,10 +274,13 @@ func (l *Log) flush() error {
 	}
 }
 
-// leaderTerm returns the term of the leadership announced to the actors, or 0 if there is none.
+// leaderTerm returns the term of the leadership announced to the actors, or 0 if there is none that has a state.
 func (l *Log) leaderTerm() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.holdsFormer {
+		return 0
+	}
 	return l.term
 }
 
@@ -317,15 +308,12 @@ func (l *Log) recover(config *raft.Config) error {
 	if err != nil {
 		return err
 	}
-	state, err := store.Open()
-	if err != nil {
-		return err
-	}
-	defer state.Close()
+	fsm := &recoveryFSM{l: l, replay: convert.NewReplay(l.ctx, l.log)}
+	defer fsm.replay.Close()
 	if l.initialSnapshot != nil { // RecoverCluster opens it itself
 		_ = l.initialSnapshot.Close()
 	}
-	err = raft.RecoverCluster(config, recoveryFSM{l, state}, l.disk.cached, l.disk, l.snapshots, l.transport, peers)
+	err = raft.RecoverCluster(config, fsm, l.disk.cached, l.disk, l.snapshots, l.transport, peers)
 	if err != nil {
 		return fmt.Errorf("recover from %s: %w", path, err)
 	}
@@ -340,7 +328,7 @@ func (l *Log) recover(config *raft.Config) error {
 		"raft log recovered: all its entries count as committed", "file", path, "servers", fmt.Sprint(peers.Servers),
 	)
 	l.log.Warn("what only the lost servers knew is gone: unless an archive has it, "+
-		"work may run again and revoked access is back", "since", wire.Time(state.Meta().GetLastAtNs()))
+		"work may run again and revoked access is back", "since", fsm.lastAt)
 	return os.Remove(path)
 }
 
@@ -412,38 +400,49 @@ func checkPeers(servers []peer, self raft.ServerID) error {
 
 // recoveryFSM is the state machine into which a recovery replays the log.
 type recoveryFSM struct {
-	l     *Log
-	state *store.State
+	l      *Log
+	replay *convert.Replay
+	err    error     // of the first entry that could not be applied
+	lastAt time.Time // of the latest command, once the snapshot is taken
 }
 
 // Apply implements [raft.FSM].
-func (s recoveryFSM) Apply(e *raft.Log) any {
-	entry, err := wire.DecodeEntry(content(e))
-	if err != nil {
-		panic(fmt.Sprintf("raftlog: entry %d cannot be read: %v", e.Index, err)) // like the Store
+func (s *recoveryFSM) Apply(e *raft.Log) any {
+	if s.err == nil {
+		s.err = s.replay.Apply(convert.Entry{Index: e.Index, Term: e.Term, Content: content(e)})
 	}
-	s.state.Apply(e.Index, e.Term, entry)
 	return nil
 }
 
 // Restore implements [raft.FSM].
-func (s recoveryFSM) Restore(from io.ReadCloser) error { return s.state.Restore(from) }
+func (s *recoveryFSM) Restore(from io.ReadCloser) error {
+	meta := snapshotReaderOf(from).meta
+	return s.replay.Restore(meta.Index, meta.Term, from)
+}
 
 // Snapshot implements [raft.FSM]. The log may end with raft's own entries.
-func (s recoveryFSM) Snapshot() (raft.FSMSnapshot, error) {
+func (s *recoveryFSM) Snapshot() (raft.FSMSnapshot, error) {
 	last, err := s.l.disk.LastIndex()
 	if err != nil {
 		return nil, err
 	}
-	if last > s.state.Index() {
+	if last > s.replay.Index() {
 		var e raft.Log
 		if err := s.l.disk.GetLog(last, &e); err != nil {
 			return nil, err
 		}
-		s.state.Apply(last, e.Term, nil)
+		s.Apply(&e)
 	}
-	s.state.MarkRecovered() // a survivor with a shorter log gets this snapshot, as no entries remain
-	return staticSnapshot{s.state.Snapshot()}, nil
+	if s.err != nil {
+		return nil, s.err
+	}
+	state, err := s.replay.State()
+	if err != nil {
+		return nil, err
+	}
+	s.lastAt = wire.Time(state.Meta().GetLastAtNs())
+	state.MarkRecovered() // a survivor with a shorter log gets this snapshot, as no entries remain
+	return staticSnapshot{state.Snapshot()}, nil
 }
 
 // staticSnapshot is a snapshot of a state that no longer changes.

@@ -160,8 +160,6 @@ func (l *Log) ask(id raft.ServerID, address raft.ServerAddress, q bootstrapReque
 		err = json.NewDecoder(io.LimitReader(conn, maxPeers)).Decode(&r)
 	}
 	switch {
-	case errors.Is(err, io.EOF):
-		return fmt.Errorf("%s does not answer: does it run an earlier release?", id)
 	case err != nil:
 		return fmt.Errorf("%s does not answer: %w", id, err)
 	case r.No != "":

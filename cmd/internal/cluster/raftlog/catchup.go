@@ -83,7 +83,7 @@ func (l *Log) StartIndex() (index uint64, known bool) {
 // candidate then marks its requests as unanimous, and the others vote too. Otherwise a cluster of two would
 // never survive the loss of a disk.
 
-// Replies of a server that abstains. Candidates of all releases match them by their text.
+// Replies of a server that abstains. Candidates match them by their text.
 const (
 	catchingUpPhrase = "started without a log, and votes once it has caught up"
 	unwritablePhrase = "cannot write to its log"
@@ -160,17 +160,13 @@ func (l *Log) noteCaughtUp() {
 
 // abstains reports whether an RPC asks for a vote that this server must not grant yet.
 func (l *Log) abstains(rpc raft.RPC) bool {
-	var last uint64
 	var address []byte
 	switch m := rpc.Command.(type) {
 	case *raft.RequestVoteRequest:
-		last, address = m.LastLogIndex, m.Addr
+		address = m.Addr
 	case *raft.RequestPreVoteRequest:
-		last, address = m.LastLogIndex, m.Addr
+		address = m.Addr
 	default:
-		return false
-	}
-	if cluster, _ := callerCluster(rpc); cluster == "" && last <= 1 { // an earlier release bootstraps without asking
 		return false
 	}
 	return l.catchingUp() && !bytes.HasSuffix(address, []byte(unanimous))

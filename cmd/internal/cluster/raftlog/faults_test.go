@@ -3,13 +3,14 @@ package raftlog
 import (
 	"errors"
 	"io"
+	"log/slog"
 	"net"
 	"strings"
 	"testing"
 
 	"github.com/hashicorp/raft"
 
-	"github.com/orrery-scheduler/orrery/store"
+	"github.com/orrery-scheduler/orrery/cmd/internal/convert"
 )
 
 var errUnread = errors.New("the disk does not read")
@@ -124,14 +125,12 @@ func TestReadErrorsAreReported(t *testing.T) {
 			return err
 		},
 		"a quorum is recovered": func(disk storage) error {
-			state, err := store.Open()
-			if err != nil {
+			replay := convert.NewReplay(t.Context(), slog.New(slog.DiscardHandler))
+			defer replay.Close()
+			if err := errors.Join(replay.Apply(convert.Entry{Index: 1, Term: 1}), replay.Apply(convert.Entry{Index: 2, Term: 1})); err != nil {
 				t.Fatal(err)
 			}
-			defer state.Close()
-			state.Apply(1, 1, nil)
-			state.Apply(2, 1, nil)
-			whole, err := recoveryFSM{&Log{disk: disk}, state}.Snapshot()
+			whole, err := (&recoveryFSM{l: &Log{disk: disk}, replay: replay}).Snapshot()
 			if err == nil {
 				whole.Release()
 			}

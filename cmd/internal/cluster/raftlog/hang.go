@@ -84,8 +84,6 @@ func (l *Log) abandonIfReplaceable(term uint64) {
 // followersCanElect reports whether the followers that pass [Log.checkCanVote] are a majority of the voters.
 func (l *Log) followersCanElect() bool {
 	voters := l.voters()
-	// Releases up to 1.2.0 ignore CanVote, and agree because of Holds. They never abandon a term, so a wrong guess about
-	// their disks does not start a series of elections.
 	question := bootstrapRequest{Cluster: l.id().Cluster, Holds: true, CanVote: true}
 	answers := make(chan error, len(voters))
 	for _, s := range voters {

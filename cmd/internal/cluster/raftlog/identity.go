@@ -116,7 +116,7 @@ func (l *Log) Cluster() string {
 	return ""
 }
 
-// RPCs carry the id after the caller's address, which earlier releases only print. committedMark
+// RPCs carry the id after the caller's address. committedMark
 // follows the id of a cluster that has committed an entry.
 const (
 	idSeparator   = "#"
@@ -135,7 +135,7 @@ func (l *Log) addressWithID(address raft.ServerAddress) []byte {
 	return []byte(text)
 }
 
-// callerCluster returns what addressWithID appended. cluster is "" for an earlier release.
+// callerCluster returns what addressWithID appended. cluster is "" if the caller has none yet.
 func callerCluster(rpc raft.RPC) (cluster string, committed bool) {
 	call, ok := rpc.Command.(raft.WithRPCHeader)
 	if !ok {
@@ -193,7 +193,7 @@ func reject(rpc raft.RPC, err error) {
 	rpc.Respond(nil, err)
 }
 
-// barrierBytes is the length of the random part of a leader's barrier. The proposed cluster id follows.
+// barrierBytes is the length of a leader's barrier: barrierMark, and random bytes. The proposed cluster id follows.
 const barrierBytes = 16
 
 // clusterIDLearner wraps the state machine to learn the cluster id before entries are delivered.

@@ -52,10 +52,11 @@ func (l *Log) leadershipChanged(yes bool) {
 		l.loseLeadership()
 	}
 	if yes && l.term == 0 {
-		barrier := make([]byte, barrierBytes) // a length of 8 would be taken for a term
-		_, _ = rand.Read(barrier)             // never fails
+		barrier := make([]byte, barrierBytes)                  // a length of 8 would be taken for a term
+		_, _ = rand.Read(barrier[copy(barrier, barrierMark):]) // never fails
 		barrier = append(barrier, cmp.Or(l.id().Cluster, l.cfg.Cluster, newID())...)
-		l.barrier = barrier
+		l.barrier, l.barrierTerm = barrier, l.raft.CurrentTerm()
+		l.leadWithoutState()
 		l.all.Go(func() { l.proposeBarrier(barrier) })
 	}
 }
@@ -66,6 +67,9 @@ func (l *Log) proposeBarrier(barrier []byte) {
 	l.finishRecovery(barrier)
 	for l.barrierPending(barrier) && l.ctx.Err() == nil {
 		err := l.do(l.ctx, func() error { return l.raft.ApplyLog(raft.Log{Extensions: barrier}, 0).Error() })
+		if err == nil {
+			err = l.proposeChangeover()
+		}
 		if !errors.Is(err, raft.ErrLeadershipTransferInProgress) || !l.sleep(20*time.Millisecond) {
 			return
 		}

@@ -1,7 +1,8 @@
 // Package raftlog implements [store.Log], the replicated log of a server, with hashicorp/raft.
 //
-// It does not interpret entries, with two exceptions: a manual restore raises the state's
-// counters ([store.Raise]), and the recovery of a lost quorum applies the remaining log.
+// It does not interpret entries, with three exceptions: a manual restore raises the state's
+// counters ([store.Raise]), the recovery of a lost quorum applies the remaining log, and what
+// the releases up to 1.3.0 have stored is converted (former.go).
 //
 // # What it adds to hashicorp/raft
 //
@@ -140,6 +141,7 @@ type Log struct {
 	recovering     atomic.Bool  // a peers file is being applied
 
 	delivering sync.Mutex // held by raft's calls of the state machine, and by Rebuild in their place
+	conversion conversion // guarded by delivering, once ready is closed
 	adapting   sync.Mutex // held by finishRecovery, which may outlast its leadership
 
 	ctx  context.Context // ends with Close
@@ -163,6 +165,7 @@ type Log struct {
 
 	term           uint64 // of the announced leadership; 0: none
 	barrier        []byte // leadership is announced after it is applied; nil: not pending
+	barrierTerm    uint64 // in which that barrier is proposed
 	reportedLeader store.LeaderChanged
 	observedLeader store.LeaderChanged // the last other server that acted as leader
 	catchUp        catchUp
@@ -180,6 +183,10 @@ type Log struct {
 	restoring        *pendingRestore
 	replacing        atomic.Bool // Restore or PlanRestore is in progress
 	refusesProposals bool        // Restore is replacing the state: proposals are refused
+
+	holdsFormer     bool // see former.go, also for the following
+	convertingSince time.Time
+	convertedAt     time.Time
 
 	servers      []Server // according to gossip
 	bootstrapErr error    // what BootstrapError returns
@@ -223,7 +230,7 @@ func Open(cfg Config) (*Log, error) {
 	if err := l.open(); err != nil {
 		l.stop()
 		if cfg.Dir != "" && errors.As(err, new(damageError)) {
-			err = fmt.Errorf("%w; %s", err, advise(cfg.Dir, cfg.Self, salvage(cfg.Dir)))
+			err = fmt.Errorf("%w; %s", err, advise(cfg.Dir, cfg.Self, salvage(context.Background(), cfg.Dir, l.log)))
 		}
 		return nil, fmt.Errorf("open the raft log of %s: %w", cfg.Self, err)
 	}
@@ -363,6 +370,7 @@ func (l *Log) Close() error {
 		return fmt.Errorf("close the raft log: %w", err)
 	}
 	l.all.Wait()
+	l.conversion.close()
 	l.noteCaughtUp()
 	if l.initialSnapshot != nil {
 		_ = l.initialSnapshot.Close() // possibly the second time, if it was read
@@ -433,7 +441,7 @@ func (l *Log) sleep(d time.Duration) bool {
 func (l *Log) Propose(seq, term uint64, entry []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if term == 0 || term != l.term || l.inFlight == maxInFlight || l.refusesProposals {
+	if term == 0 || term != l.term || l.inFlight == maxInFlight || l.refusesProposals || l.holdsFormer {
 		l.deliver(actors.ProposerName, store.ProposalFailed{Seq: seq})
 		return
 	}

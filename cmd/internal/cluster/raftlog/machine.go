@@ -24,7 +24,7 @@ func (m machine) ApplyBatch(entries []*raft.Log) []any {
 	defer m.l.delivering.Unlock()
 	answers := make([]any, len(entries))
 	for i, e := range entries {
-		if !m.l.deliverEntry(e) {
+		if !m.l.deliverAny(e) {
 			break // the log is closing
 		}
 		if isVoid(e) {
@@ -58,7 +58,7 @@ func (m machine) Restore(from io.ReadCloser) error {
 			return nil
 		}
 		m.l.notifyWatch(SnapshotInstalled, m.l.raft.CurrentTerm(), v.meta.Index)
-		return m.l.restore(v, from)
+		return m.l.restoreAny(v.meta, from)
 	case <-m.l.ctx.Done():
 		return raft.ErrRaftShutdown
 	}
@@ -77,14 +77,19 @@ func content(e *raft.Log) []byte {
 	return e.Data
 }
 
-// deliverEntry delivers an entry to the Store, preceded by any that raft hides from the FSM. It
-// waits while the Store is behind, and returns false when the log closes.
-func (l *Log) deliverEntry(e *raft.Log) bool {
+// awaitReady waits until the initial state is dealt with, and returns false if the log closes first.
+func (l *Log) awaitReady() bool {
 	select {
 	case <-l.ready:
+		return true
 	case <-l.ctx.Done():
 		return false
 	}
+}
+
+// deliverEntry delivers an entry to the Store, preceded by any that raft hides from the FSM. It
+// waits while the Store is behind, and returns false when the log closes.
+func (l *Log) deliverEntry(e *raft.Log) bool {
 	for {
 		l.mu.Lock()
 		next, full := l.delivered+1, l.delivered-min(l.delivered, l.applied) >= window
@@ -133,7 +138,7 @@ func (l *Log) commit(e *raft.Log) {
 		l.barrier = nil
 		l.term = e.Term
 		l.catchUp.leaderCommitted(e.Term, e.Index)
-		l.deliver(actors.StoreName, store.LeadershipGained{Term: e.Term})
+		l.deliver(actors.StoreName, store.LeadershipGained{Term: e.Term, Converted: l.sinceConversion()})
 	}
 }
 
@@ -146,7 +151,7 @@ type pendingRestore struct {
 // restoreInitial delivers the initial state to the Store.
 func (l *Log) restoreInitial() {
 	if v := l.initialSnapshot; v != nil {
-		err := l.restore(v, v)
+		err := l.restoreAny(v.meta, v)
 		_ = v.Close()
 		if l.ctx.Err() != nil {
 			return
@@ -157,12 +162,13 @@ func (l *Log) restoreInitial() {
 		}
 		l.notifyWatch(SnapshotRestored, l.raft.CurrentTerm(), v.meta.Index)
 	}
+	l.prepareConversion()
 	close(l.ready)
 }
 
 // restore replaces the Store's state. Actors of the leader know the old state, so their
 // leadership ends.
-func (l *Log) restore(v *snapshotReader, from io.Reader) error {
+func (l *Log) restore(meta *raft.SnapshotMeta, from io.Reader) error {
 	r := &pendingRestore{done: make(chan error, 1)}
 	l.mu.Lock()
 	l.abandonSnapshot()
@@ -170,7 +176,7 @@ func (l *Log) restore(v *snapshotReader, from io.Reader) error {
 	l.lastID++
 	r.id = l.lastID
 	l.restoring = r
-	l.deliver(actors.StoreName, store.Restore{ID: r.id, Index: v.meta.Index, Term: v.meta.Term, From: from})
+	l.deliver(actors.StoreName, store.Restore{ID: r.id, Index: meta.Index, Term: meta.Term, From: from})
 	l.mu.Unlock()
 	select {
 	case err := <-r.done:
@@ -181,10 +187,10 @@ func (l *Log) restore(v *snapshotReader, from io.Reader) error {
 		return raft.ErrRaftShutdown
 	}
 	l.mu.Lock()
-	l.delivered = v.meta.Index
-	l.applied = v.meta.Index
+	l.delivered = meta.Index
+	l.applied = meta.Index
 	l.growth = growth{}
-	l.catchUp.delivered(v.meta.Term, v.meta.Index)
+	l.catchUp.delivered(meta.Term, meta.Index)
 	l.checkCaughtUp()
 	l.mu.Unlock()
 	return nil
@@ -221,13 +227,14 @@ type snapshotChunk struct {
 // takeSnapshot requests the state after the last delivered entry: the request follows that entry
 // in the Store's mailbox, and raft delivers no other until takeSnapshot returns.
 func (l *Log) takeSnapshot() (raft.FSMSnapshot, error) {
-	select {
-	case <-l.ready:
-	case <-l.ctx.Done():
+	if !l.awaitReady() {
 		return nil, raft.ErrRaftShutdown
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.holdsFormer {
+		return nil, errNotConverted
+	}
 	l.lastID++
 	t := &pendingSnapshot{
 		l:         l,

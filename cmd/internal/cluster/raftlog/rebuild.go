@@ -152,7 +152,7 @@ func (l *Log) adopt(meta raft.SnapshotMeta, sink raft.SnapshotSink) error {
 	if newest.meta.ID != sink.ID() {
 		return fmt.Errorf("snapshot %s counts as newer than %s", newest.meta.ID, sink.ID())
 	}
-	if err := l.restore(newest, newest); err != nil {
+	if err := l.restore(newest.meta, newest); err != nil {
 		return err
 	}
 	if !l.deliverEntry(&last) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/convert"
 	"github.com/orrery-scheduler/orrery/internal/clusterid"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/store"
@@ -97,5 +98,5 @@ func (l *Log) unusedSnapshot() (*store.State, error) {
 		return nil, err
 	}
 	defer from.Close()
-	return readState(from)
+	return convert.ReadSnapshot(l.ctx, from, l.log)
 }

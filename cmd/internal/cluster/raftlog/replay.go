@@ -2,13 +2,10 @@ package raftlog
 
 import (
 	"errors"
-	"fmt"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
-	wire "github.com/orrery-scheduler/orrery/proto"
-	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -32,46 +29,4 @@ func ReadLog(dir string, each func(store.Committed)) (err error) {
 		}
 	}
 	return err
-}
-
-// DroppedBeforeSnapshot returns the [store.State.DroppedWrites] of the entries that the newest snapshot
-// replaces. It can tell only while the log begins with its first entry, as that of a quiet cluster
-// does after a backup; otherwise there are none. Call it before Start.
-func (l *Log) DroppedBeforeSnapshot() ([]*orrerypb.DroppedWrite, error) {
-	first, err := l.disk.FirstIndex()
-	if err != nil || first != 1 || l.initialSnapshot == nil {
-		return nil, err
-	}
-	state, err := store.Open()
-	if err != nil {
-		return nil, err
-	}
-	defer state.Close()
-	for state.Index() < l.initialSnapshot.meta.Index {
-		if !state.MayDropWrites() {
-			return nil, nil
-		}
-		var e raft.Log
-		if err := l.disk.GetLog(state.Index()+1, &e); err != nil {
-			return nil, fmt.Errorf("read entry %d of the log: %w", state.Index()+1, err)
-		}
-		entry, err := wire.DecodeEntry(content(&e))
-		if err != nil {
-			return nil, fmt.Errorf("read entry %d of the log: %w", e.Index, err)
-		}
-		state.Apply(e.Index, e.Term, entry)
-	}
-	if len(state.DroppedWrites()) == 0 {
-		return nil, nil
-	}
-	dropped, hash := state.DroppedWrites(), state.Hash()
-	_, from, err := l.snapshots.Open(l.initialSnapshot.meta.ID)
-	if err != nil {
-		return nil, err
-	}
-	defer from.Close()
-	if err := state.Restore(from); err != nil || state.Hash() != hash { // this server has been running on another state
-		return nil, err
-	}
-	return dropped, nil
 }

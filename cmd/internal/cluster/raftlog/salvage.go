@@ -1,8 +1,10 @@
 package raftlog
 
 import (
+	"context"
 	"errors"
 	"io"
+	"log/slog"
 	"maps"
 	"math"
 	"os"
@@ -17,6 +19,7 @@ import (
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/convert"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/durable"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/store"
@@ -37,25 +40,23 @@ type remains struct {
 
 // salvage writes salvagedFile from the newest intact snapshot in a directory and the entries that follow it without a
 // gap, committed or not. It changes no other file.
-func salvage(dir string) (r remains) {
+func salvage(ctx context.Context, dir string, log *slog.Logger) (r remains) {
 	r.voters = votersIn(dir)
-	state, err := store.Open()
-	if err != nil {
-		r.err = err
-		return r
-	}
-	defer state.Close()
-	r.last = restoreIntact(dir, state)
+	replay := convert.NewReplay(ctx, log)
+	defer replay.Close()
+	r.last = restoreIntact(dir, replay)
 	scanLog(dir, func(e *raft.Log) {
 		r.last = max(r.last, e.Index)
-		if e.Index != state.Index()+1 {
-			return
-		}
-		if entry, err := wire.DecodeEntry(content(e)); err == nil {
-			state.Apply(e.Index, e.Term, entry)
+		if e.Index == replay.Index()+1 { // after an entry that cannot be applied, none is
+			_ = replay.Apply(convert.Entry{Index: e.Index, Term: e.Term, Content: content(e)})
 		}
 	})
-	if state.Index() == 0 {
+	if replay.Index() == 0 {
+		return r
+	}
+	state, err := replay.State()
+	if err != nil {
+		r.err = err
 		return r
 	}
 	r.err = writeState(filepath.Join(dir, salvagedFile), state)
@@ -66,8 +67,8 @@ func salvage(dir string) (r remains) {
 	return r
 }
 
-// restoreIntact gives a state the newest snapshot that can be read, if any, and returns the index of the newest of all.
-func restoreIntact(dir string, state *store.State) (newest uint64) {
+// restoreIntact gives a replay the newest snapshot that can be read, if any, and returns the index of the newest of all.
+func restoreIntact(dir string, replay *convert.Replay) (newest uint64) {
 	names, _ := snapshotsIn(filepath.Join(dir, snapshotsFolder)) // those that can be listed
 	for _, name := range names {
 		newest = max(newest, name.index)
@@ -76,7 +77,7 @@ func restoreIntact(dir string, state *store.State) (newest uint64) {
 		if err != nil {
 			continue
 		}
-		err = state.RestoreAt(name.index, name.term, f)
+		err = replay.Restore(name.index, name.term, f)
 		_ = f.Close()
 		if err == nil {
 			break

@@ -121,7 +121,7 @@ func (l *Log) nextChange(now time.Time) *configChange {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.trackRemovals()
-	if l.term == 0 {
+	if l.term == 0 || l.holdsFormer {
 		clear(l.absent)
 		return nil
 	}
@@ -399,7 +399,7 @@ func (l *Log) Removed() bool {
 func (l *Log) Lags() map[string]uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.term == 0 {
+	if l.term == 0 || l.holdsFormer {
 		return nil
 	}
 	lags := map[string]uint64{}

@@ -85,7 +85,7 @@ func TestARestoreDropsASnapshot(t *testing.T) {
 	dropped := &pendingSnapshot{l: l, gone: make(chan struct{})}
 	l.taking = dropped
 	for range 2 { // the second one finds none to drop
-		if err := l.restore(&snapshotReader{meta: &raft.SnapshotMeta{Index: 7, Term: 1}}, nil); err != nil {
+		if err := l.restore(&raft.SnapshotMeta{Index: 7, Term: 1}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -21,8 +21,8 @@ import (
 
 // The purpose of a connection. TLS negotiates it by ALPN; without TLS it is in the greeting.
 const (
-	frameProtocol = "h2" // required by gRPC
-	raftProtocol  = "orrery-raft"
+	frameProtocol = "h2"             // required by gRPC
+	raftProtocol  = "orrery-raft-10" // the servers of releases up to 1.3.0 cannot share a log with later ones
 	httpProtocol  = "http/1.1"
 )
 
@@ -333,9 +333,8 @@ func readStrings(r io.Reader, n int) ([]string, error) {
 	return list, nil
 }
 
-// clusterHeader carries the sender's cluster id in frame streams and HTTP requests. Members of two
-// clusters can know each other, for example through an agent that joined both. A member without an
-// id, or of an earlier release, sends none and is accepted.
+// clusterHeader carries the sender's cluster id in frame streams and HTTP requests. Members of two clusters can know
+// each other, for example through an agent that joined both. A member without an id sends none and is accepted.
 const clusterHeader = "orrery-cluster"
 
 // clusterOf returns the id in the header of a stream; "": there is none.

@@ -13,7 +13,6 @@ func TestPagesAndAlertsGiveTheSameExpiryNotice(t *testing.T) {
 	for file, format := range map[string]string{
 		"cmd/internal/web/static/cluster/remote.js": "const notice = %g * 24 * hour;",
 		"deploy/monitoring/alerts.yml":              "orrery_certificate_end_timestamp_seconds - time() < %g * 86400",
-		"deploy/monitoring/alerts-former-names.yml": "orrery_certificate_end_timestamp_seconds - time() < %g * 86400",
 	} {
 		text, err := os.ReadFile("../../../../" + file)
 		if err != nil {

@@ -17,8 +17,7 @@ const (
 	firstPause, longestPause = 250 * time.Millisecond, 15 * time.Second
 )
 
-// lane sends one kind of objects. Ranges and packs have one each, so that neither waits for the other: a server of
-// 1.1.0 refuses packs.
+// lane sends one kind of objects. Ranges and packs have one each, so that neither waits for the other.
 type lane struct {
 	wake  chan struct{} // something may be due
 	hurry chan struct{} // likewise, and it ends a pause

@@ -12,7 +12,7 @@ import (
 // A sender resumes after the last range that the archive has, whichever server took it, and also after a restart. So
 // ranges are cut to what the line carries in a few seconds, and no more than that is ever sent again.
 const (
-	// rangeTime is how long a range should be on the line at most: well within the 47 s that a server of 1.1.0 allows.
+	// rangeTime is how long a range should be on the line at most.
 	rangeTime = 8 * time.Second
 
 	// minText is the output after which a range ends on the slowest line: rangeTime at 128 kbit/s.

@@ -7,8 +7,7 @@
 // or cannot learn whether a long range has arrived.
 //
 // A restored cluster can issue an id again. So each object says when its execution was created, and a range whose name
-// is taken by other content is stored as FROM-TO-HASH.gz. Releases up to 1.2.0 write neither, ignore that time, and
-// skip such names.
+// is taken by other content is stored as FROM-TO-HASH.gz. The objects of releases up to 1.2.0 have neither.
 //
 // Short outputs share objects, as a request costs more than years of storing one. Such a pack is
 // output/MEMBER/packs/SHELF/FIRST-LAST-HASH.jsonl.gz, with a line of JSON for each attempt.

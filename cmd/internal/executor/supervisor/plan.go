@@ -29,11 +29,7 @@ func (s *Supervisor) plan(o *supervisorpb.Start, settings *supervisorpb.Settings
 	if _, err := processor.Parse(run.GetProcessors(), settings); err != nil {
 		return task.Plan{}, err
 	}
-	meant, err := meantExecutor(run, settings)
-	if err != nil {
-		return task.Plan{}, err
-	}
-	run, err = filled(run, meant, o.GetSecrets())
+	run, err := filled(run, o.GetSecrets())
 	if err != nil {
 		return task.Plan{}, err
 	}
@@ -51,21 +47,8 @@ func MissingSetting(executor string, s *supervisorpb.Settings) string {
 	return ""
 }
 
-// meantExecutor returns the name by which package option knows the executor of an attempt. A job that was written for a
-// plugin named kubernetes has unchecked options, which the built-in executor must neither ignore nor show in a pod.
-func meantExecutor(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (string, error) {
-	switch {
-	case run.GetExecutor() != option.ExecutorKubernetes:
-		return run.GetExecutor(), nil
-	case s.GetKubernetesNamespace() == "":
-		return option.PluginKubernetes, nil
-	}
-	options, _ := option.OfExecutor(option.ExecutorKubernetes)
-	return options.Name, options.Check(run.GetExecutorConfig())
-}
-
 // filled returns an attempt with the values of its secrets and parameters. It does not change run.
-func filled(run *orrerypb.RunAttempt, executor string, secrets map[string]string) (*orrerypb.RunAttempt, error) {
+func filled(run *orrerypb.RunAttempt, secrets map[string]string) (*orrerypb.RunAttempt, error) {
 	params := map[string]string{}
 	maps.Copy(params, run.GetParams().GetPlain())
 	for name := range run.GetParams().GetSealed() {
@@ -73,10 +56,7 @@ func filled(run *orrerypb.RunAttempt, executor string, secrets map[string]string
 	}
 	withDate := maps.Clone(params)
 	withDate[job.DateParam] = schedule.Date(run.GetDate()).String()
-	if run.GetLegacy() {
-		withDate = nil
-	}
-	config, err := option.FillAllowing(executor, run.GetExecutorConfig(), secrets, withDate, run.GetSlashParams())
+	config, err := option.FillAllowing(run.GetExecutor(), run.GetExecutorConfig(), secrets, withDate, run.GetSlashParams())
 	if err != nil {
 		return nil, option.AdviseScope(err, run.GetConfinement().GetScope())
 	}

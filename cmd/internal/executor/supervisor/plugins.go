@@ -144,6 +144,9 @@ func createIn(dir, name string) (*os.File, error) {
 // plugin is used from the next attempt on.
 func (s *Supervisor) planPlugin(run *orrerypb.RunAttempt, settings *supervisorpb.Settings) (task.Plan, error) {
 	name := run.GetExecutor()
+	if name == option.PluginKubernetes {
+		name = option.ExecutorKubernetes
+	}
 	path := plugin.Find(settings.GetPluginDirs(), plugin.Executor, name)
 	if cure := MissingSetting(name, settings); path == "" && cure != "" {
 		return task.Plan{}, check.Invalidf("executor %s is not enabled on this member: %s", name, cure)

@@ -416,7 +416,7 @@ func TestTheAdviceForAMissingSecretNamesTheScope(t *testing.T) {
 			ExecutorConfig: map[string]string{"command": "true", "env": `PW={{secret "db"}}`},
 			Confinement:    &orrerypb.Confinement{Scope: scope},
 		}
-		if _, err := filled(run, option.ExecutorShell, nil); err == nil || !strings.HasSuffix(err.Error(), want) {
+		if _, err := filled(run, nil); err == nil || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("in scope %q: %v", scope, err)
 		}
 	}

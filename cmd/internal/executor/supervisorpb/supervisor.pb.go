@@ -237,7 +237,7 @@ type Order_Settings struct {
 }
 
 type Order_Expect struct {
-	Expect *orrerypb.ExpectCalls `protobuf:"bytes,10,opt,name=expect,proto3,oneof"` // only a hint, which older supervisors ignore
+	Expect *orrerypb.ExpectCalls `protobuf:"bytes,10,opt,name=expect,proto3,oneof"` // only a hint
 }
 
 type Order_Secrets struct {

@@ -118,9 +118,9 @@ func IsTest(fence execution.Fence) bool { return fence >= FirstTest }
 // Identity describes an attempt to the program or server that it calls. It is the same for every
 // delivery.
 type Identity struct {
-	cluster                                    string // "": the leader is too old to send it
+	cluster                                    string
 	job, execution, due, attempt, fence, cause string
-	date                                       string // "": the cluster is not upgraded yet
+	date                                       string
 	trace                                      string // W3C traceparent; "": none
 }
 
@@ -194,7 +194,7 @@ func Environment(run *orrerypb.RunAttempt) []option.Pair {
 		{Name: "ORRERY_FENCE", Value: i.fence},
 		{Name: "ORRERY_CAUSE", Value: i.cause},
 	}
-	if run.GetTotal() > 0 || IsTest(execution.Fence(run.GetAttempt().GetFence())) { // an older leader does not say
+	if run.GetTotal() > 0 || IsTest(execution.Fence(run.GetAttempt().GetFence())) { // otherwise the execution has no parts
 		env = append(env,
 			option.Pair{Name: "ORRERY_INDEX", Value: strconv.Itoa(int(run.GetIndex()))},
 			option.Pair{Name: "ORRERY_TOTAL", Value: strconv.Itoa(max(int(run.GetTotal()), 1))})

@@ -2,8 +2,6 @@
 // the API of a server whose actors run over an in-memory log and a virtual clock, so that thousands of calls take a
 // second. The model shares no code with the product.
 //
-// The same sequences go to the agents of earlier releases, whose logs this one must replay: see `make upgrade-test`.
-//
 // The package consists of tests only:
 //
 //	go test ./cmd/internal/lab/apimodel                                      # a fixed small budget

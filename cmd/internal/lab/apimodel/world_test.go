@@ -70,7 +70,6 @@ func newWorld(knobs ...string) *world {
 	w := &world{start: time.Now().Truncate(time.Second), state: state, answers: map[uint64]*orrerypb.Response{}}
 	w.machine = memserver.New(memserver.Host{Post: w.post, Now: func() time.Time { return w.start.Add(w.now) }}, 0)
 	w.boot()
-	w.machine.RaiseVersion(store.Version, w.start)
 	w.pass(2 * time.Second)
 	return w
 }
@@ -82,9 +81,8 @@ func (w *world) boot() {
 	w.timers = nil
 	var ports actors.Ports
 	ports, w.incarnation = w.machine.Boot(w.state, actors.ExecutorBoot{
-		ApplyVersion: store.Version,
-		Executors:    []string{"shell"},
-		Start:        "once",
+		Executors: []string{"shell"},
+		Start:     "once",
 	})
 	for _, a := range ports.Actors() {
 		b := &box{world: w}

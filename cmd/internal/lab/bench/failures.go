@@ -128,7 +128,7 @@ func (c *cluster) runForCustomers(ctx context.Context, s service, customers int)
 	invoice := s.job(0)
 	invoice["name"] = "invoice"
 	invoice["params"] = jobJSON{"customer": jobJSON{"type": "number"}}
-	err = poll(ctx, func(ctx context.Context) error { // a new cluster refuses it until it has raised its version
+	err = poll(ctx, func(ctx context.Context) error { // the cluster may have no leader yet
 		return c.call(ctx, c.url(0), "POST", "/v1/jobs", invoice, nil)
 	})
 	if err != nil {

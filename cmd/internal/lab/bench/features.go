@@ -24,7 +24,7 @@ func (b *Bench) sideBySide(ctx context.Context, r *Result, plain periodicLoad, v
 
 // putNamed writes a calendar or resource named bench, with one key.
 func (c *cluster) putNamed(ctx context.Context, kind, key string, value any) error {
-	return poll(ctx, func(ctx context.Context) error { // a new cluster refuses it until it has raised its version
+	return poll(ctx, func(ctx context.Context) error { // the cluster may have no leader yet
 		return c.call(ctx, c.url(0), "PUT", "/v1/"+kind+"s/bench", map[string]any{kind: "bench", key: value}, nil)
 	})
 }

@@ -78,7 +78,7 @@ func (b *Bench) items(ctx context.Context, r *Result) error {
 				return err
 			}
 			for _, t := range append(batches, long) {
-				// A new cluster refuses each until it has raised its version.
+				// The cluster may have no leader yet.
 				err := poll(ctx, func(ctx context.Context) error {
 					return c.call(ctx, c.url(0), "POST", "/v1/jobs", t.job(), nil)
 				})

@@ -81,7 +81,7 @@ func (c *cluster) startRemoteWorker(ctx context.Context, like *live.Member, url 
 // workerToken creates a token that admits workers at farSite.
 func (c *cluster) workerToken(ctx context.Context) (string, error) {
 	var created struct{ Token string }
-	err := poll(ctx, func(ctx context.Context) error { // a new cluster refuses it until it has raised its version
+	err := poll(ctx, func(ctx context.Context) error { // the cluster may have no leader yet
 		return c.call(ctx, c.url(0), "POST", "/v1/tokens", map[string]any{
 			"name":  "far",
 			"role":  "worker",

@@ -6,7 +6,7 @@
 //	TestName_long        make test-long: real clusters, browsers and brokers, beside other tests; or make test-sandbox
 //	TestName_alone       make test-alone: the same, for tests that measure time or need idle processors
 //	TestName_soak        make test-soak: long searches and large loads, before a release
-//	TestName_upgrade     make upgrade-test, which builds the former releases
+//	TestName_upgrade     make upgrade-test, which builds the latest release
 //	TestName_kubernetes  make test-kubernetes, which builds Kubernetes
 //
 // For every change, CI runs only the long tests that .ci/journeys lists.

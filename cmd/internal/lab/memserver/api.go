@@ -25,7 +25,7 @@ func Serve(t testing.TB) (url string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	member := backend{server: Start(t, state, store.Version, nil)}
+	member := backend{server: Start(t, state, nil)}
 	web := httptest.NewUnstartedServer(nil)
 	options := httpapi.Options{Vault: vault.New(bytes.Repeat([]byte{7}, 32)), Notifier: noReceivers{}}
 	web.Config = httpapi.Server(httpapi.New(member, options))

@@ -1,5 +1,5 @@
 // Package memserver is one server in memory, for tests of the API and the command line. Its log commits each proposal
-// at once, its disk and its notifications never fail, and its processes do what their commands say.
+// at once, its notifications never fail, and its processes do what their commands say.
 //
 // [Serve] is enough for a client of the API. [Start] runs only the actors, for a test with its own API. With [New], the
 // test also brings the host that runs the actors, and with it the clock.
@@ -72,7 +72,7 @@ func (m *Machine) Boot(state *store.State, boot actors.ExecutorBoot) (ports acto
 	}
 	return actors.Ports{
 		Server: true, State: state, Executor: boot,
-		Log: log{m}, Notify: devices{m}, Disk: devices{m}, Membership: devices{m}, Supervisor: supervisor{m},
+		Log: log{m}, Notify: devices{m}, Membership: devices{m}, Supervisor: supervisor{m},
 		Roster: actors.RosterBoot{Member: actors.Member{Name: Name, Incarnation: m.term, Server: true}},
 	}, m.term
 }
@@ -90,14 +90,6 @@ func (m *Machine) Commit(command *orrerypb.Command) {
 		panic("memserver: " + err.Error())
 	}
 	log{m}.Propose(0, m.term, entry)
-}
-
-// RaiseVersion raises the state's version at once, as the leader would within a second.
-func (m *Machine) RaiseVersion(version uint32, at time.Time) {
-	m.Commit(&orrerypb.Command{
-		AtNs: at.UnixNano(),
-		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: version}},
-	})
 }
 
 // Running returns the attempts whose processes have not ended, oldest first.
@@ -204,7 +196,5 @@ func (d devices) Notify(n *orrerypb.Notification) {
 	d.host.Post(actors.NotifierName, actors.NotifyDone{ID: n.GetId()})
 }
 
-func (d devices) Put(key string, _ []byte) { d.Delete(key) }
-func (d devices) Delete(key string)        { d.host.Post(actors.ExecutorName, store.DiskDone{Key: key}) }
-func (devices) SetTags(map[string]string)  {}
-func (devices) Leave()                     {}
+func (devices) SetTags(map[string]string) {}
+func (devices) Leave()                    {}

@@ -34,9 +34,9 @@ type Server struct {
 	reported chan struct{} // closed once Observer has the report of the server's first heartbeat
 }
 
-// Start starts a server that raises the state to version, and no further. The server stops and closes the state when
+// Start starts a server. The server stops and closes the state when
 // the test ends. started is called for each process before it does anything, and may be nil.
-func Start(t testing.TB, state *store.State, version uint32, started func(*orrerypb.RunAttempt)) *Server {
+func Start(t testing.TB, state *store.State, started func(*orrerypb.RunAttempt)) *Server {
 	t.Helper()
 	output, err := spool.Create(t.TempDir())
 	if err != nil {
@@ -74,7 +74,7 @@ func Start(t testing.TB, state *store.State, version uint32, started func(*orrer
 	}
 	s.Machine = New(Host{Post: s.Host.Post, Now: time.Now, Started: start}, state.Index())
 	s.Machine.Output = []byte("brief")
-	ports, _ := s.Machine.Boot(state, actors.ExecutorBoot{ApplyVersion: version, Slots: slots, Executors: executors})
+	ports, _ := s.Machine.Boot(state, actors.ExecutorBoot{Slots: slots, Executors: executors})
 	if err := s.Host.Start(ports); err != nil {
 		t.Fatal(err)
 	}
@@ -83,12 +83,8 @@ func Start(t testing.TB, state *store.State, version uint32, started func(*orrer
 		state.Close()
 	})
 	s.Machine.Elect()
-	s.Raise(version)
 	return s
 }
-
-// Raise raises the version of the state at once, without advancing the state's time.
-func (s *Server) Raise(version uint32) { s.Machine.RaiseVersion(version, time.Unix(0, 1)) }
 
 // Report shows a member as if its heartbeat had said r. It first waits for the server's one real report, which would
 // otherwise replace r.

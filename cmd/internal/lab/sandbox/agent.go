@@ -56,8 +56,8 @@ func (m *machine) Boot(done func(err string)) {
 }
 
 // Begin implements [sim.Machine].
-func (m *machine) Begin(p *sim.Process, release uint32) sim.Agent {
-	m.agent = newAgent(m, p, release)
+func (m *machine) Begin(p *sim.Process) sim.Agent {
+	m.agent = newAgent(m, p)
 	return m.agent
 }
 
@@ -94,7 +94,6 @@ type agent struct {
 	machine *machine
 	process *sim.Process
 	guest   *kernel.Process // nil before its first step
-	release uint32
 	devices map[string]*device
 	orders  []string // not sent yet
 	gone    func()   // called when the agent has exited; nil unless it was asked to stop
@@ -108,8 +107,8 @@ type agent struct {
 // maxOutputLines is how many lines of output are reported with a bug.
 const maxOutputLines = 60
 
-func newAgent(m *machine, p *sim.Process, release uint32) *agent {
-	a := &agent{machine: m, process: p, release: release, devices: map[string]*device{}}
+func newAgent(m *machine, p *sim.Process) *agent {
+	a := &agent{machine: m, process: p, devices: map[string]*device{}}
 	m.at.Note("started")
 	p.After(0, a.start)
 	return a
@@ -117,9 +116,6 @@ func newAgent(m *machine, p *sim.Process, release uint32) *agent {
 
 func (a *agent) start() {
 	program := a.machine.cluster.engine.guest
-	if old := a.machine.cluster.engine.old; old != nil && a.release < store.Version {
-		program = old
-	}
 	guest, err := program.Start(a, a.args(), a.env())
 	if err != nil {
 		a.Exited(0, err)
@@ -397,9 +393,6 @@ func (a *agent) env() []string {
 	}
 	if len(knobs) > 0 {
 		env = append(env, "ORRERY_SIMULATION_KNOBS="+strings.Join(knobs, ","))
-	}
-	if a.release < store.Version && a.machine.cluster.engine.old == nil {
-		env = append(env, fmt.Sprintf("ORRERY_SIMULATION_APPLY=%d", a.release))
 	}
 	return env
 }

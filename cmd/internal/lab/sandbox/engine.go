@@ -43,9 +43,6 @@ import (
 
 // Options configure [Open].
 type Options struct {
-	// OldGuest is a guest file of the previous release, which members run until they are upgraded. If it is "",
-	// they run this release in its compatibility mode.
-	OldGuest string
 
 	// Progress is called before slow steps; it may be nil.
 	Progress func(line string)
@@ -53,7 +50,7 @@ type Options struct {
 
 // Engine runs scenarios with production agents. It can serve many worlds at the same time.
 type Engine struct {
-	guest, old *kernel.Program // old may be nil
+	guest *kernel.Program
 
 	// For bootstrap tests:
 	expect int // bootstrap-expect; 0 means the number of servers
@@ -78,12 +75,6 @@ func Open(ctx context.Context, o Options) (*Engine, error) {
 	e.guest, err = load(ctx, path, o.Progress)
 	if err != nil {
 		return nil, err
-	}
-	if o.OldGuest != "" {
-		e.old, err = load(ctx, o.OldGuest, o.Progress)
-		if err != nil {
-			return nil, fmt.Errorf("guest of the previous release: %w", err)
-		}
 	}
 	return e, nil
 }

@@ -129,43 +129,6 @@ func TestAnAgentThatDoesNotStop_long(t *testing.T) {
 	}
 }
 
-// TestUpgradeFromAnotherGuest_long starts with the guest that was given as the previous release.
-func TestUpgradeFromAnotherGuest_long(t *testing.T) {
-	r := run(t,
-		&Engine{guest: engine(t).guest, old: planted(t)},
-		"members 1 server\ntag m1 do=obey\nlasts 10s\nat 3s upgrade m1 for 1s\n",
-		1,
-		sim.Options{Keep: true},
-	)
-	if len(r.moments("m1", sim.Said, "planted", 0, time.Second)) != 1 ||
-		len(r.moments("m1", sim.Said, "agent started", 0, 3*time.Second)) != 0 {
-		t.Error("the cluster does not start with the previous release")
-	}
-	if len(r.moments("m1", sim.Said, "asked to stop", 3*time.Second, 4*time.Second)) != 1 {
-		t.Error("the former release was not asked to stop")
-	}
-	again(t, r, "m1", 4*time.Second)
-	if r.evidence() != "" {
-		t.Error(r.evidence())
-	}
-}
-
-// TestInvalidGuestFile_long checks that the error names the file.
-func TestInvalidGuestFile_long(t *testing.T) {
-	longtest.Only(t)
-	junk := filepath.Join(t.TempDir(), "old.wasm")
-	if err := os.WriteFile(junk, []byte("\x00asm\x01\x00\x00\x00 and more"), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	for _, path := range []string{junk, filepath.Join(t.TempDir(), "none.wasm")} {
-		_, err := Open(context.Background(), Options{OldGuest: path})
-		if err == nil || !strings.Contains(err.Error(), "guest of the previous release: ") ||
-			!strings.Contains(err.Error(), path) {
-			t.Errorf("%s: %v", path, err)
-		}
-	}
-}
-
 func TestCheck(t *testing.T) {
 	const small = "members 3 servers, 2 agents\nlasts 1m\n"
 	for name, c := range map[string]struct{ text, want string }{

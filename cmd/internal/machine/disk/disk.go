@@ -130,16 +130,6 @@ func (d *Dir) Upgraded() (since time.Time) {
 // Used reports whether an agent has run in the directory before. Call it before [Dir.Incarnation].
 func (d *Dir) Used() bool { return len(d.lineage) > 0 }
 
-// HasNotes reports whether the previous agent belonged to the first release and recorded attempts
-// here. Call it before [Dir.Incarnation].
-func (d *Dir) HasNotes() (yes bool) {
-	_ = d.db.View(func(tx *bbolt.Tx) error { // fails only once it is closed
-		yes = tx.Bucket([]byte(notesBucket)) != nil
-		return nil
-	})
-	return yes
-}
-
 var errDeleted = errors.New("its data-dir was deleted or replaced while it ran: " +
 	"if it is the only server, run orrery snapshot save first; then restart the agent")
 
@@ -156,14 +146,13 @@ func (d *Dir) Intact() error {
 // Close unlocks the directory.
 func (d *Dir) Close() error { return errors.Join(d.db.Close(), d.unlock()) }
 
-// The file is shared with the first release, which also kept notes of attempts in it.
 const (
 	fileName       = "member.db"
 	memberBucket   = "member"      // the bucket with incarnationKey
-	notesBucket    = "records"     // the bucket of the first release
-	incarnationKey = "incarnation" // the latest one; older releases write only this key
-	lineageKey     = "lineage"     // the ones before it; written since release 1.1.0
-	homeKey        = "home"        // see home; release 1.1.0 ignores it
+	notesBucket    = "records"     // the first release has kept notes of attempts in it
+	incarnationKey = "incarnation" // the latest one
+	lineageKey     = "lineage"     // the ones before it
+	homeKey        = "home"        // see home
 	upgradedKey    = "upgraded"    // see Upgraded; an incarnation is the second of its start
 )
 

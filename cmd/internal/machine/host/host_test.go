@@ -41,7 +41,7 @@ func newHost(t *testing.T) (*host.Host, outside) {
 // ports are those of an agent on which nothing runs.
 func ports() actors.Ports {
 	return actors.Ports{
-		Disk: noDisk{}, Supervisor: noSupervisor{}, Membership: noMembership{},
+		Supervisor: noSupervisor{}, Membership: noMembership{},
 		Roster: actors.RosterBoot{Member: actors.Member{Name: "a", Incarnation: 7}},
 	}
 }
@@ -199,11 +199,6 @@ func TestStopWaitsForActors(t *testing.T) {
 		}
 	})
 }
-
-type noDisk struct{}
-
-func (noDisk) Put(string, []byte) {}
-func (noDisk) Delete(string)      {}
 
 type noSupervisor struct{ actors.Supervisor }
 

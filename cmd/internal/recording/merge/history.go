@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/convert"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/job"
@@ -105,10 +106,11 @@ func (r *Run) addLog(h *promise.History) (missing string) {
 		if r.entries[last+1] != nil {
 			continue
 		}
-		state, start := r.opening(last)
+		state, from := r.opening(last)
 		if state == nil {
 			continue
 		}
+		start := r.since(from.Header.At)
 		var parts []string
 		if state.Index() > 0 {
 			parts = append(parts, "the log before "+clock(start))
@@ -118,16 +120,16 @@ func (r *Run) addLog(h *promise.History) (missing string) {
 			h.Stopped = true
 			parts = append(parts, "the checks stop at a restore or a gap in the log, at "+clock(h.End))
 		}
-		r.commit(h, state, start, last)
+		r.commit(h, state, from, last)
 		state.Close()
 		return strings.Join(parts, "; ")
 	}
 	return "no recorded state precedes the recorded log entries"
 }
 
-// opening returns a recorded state, and its time, from which the log is complete up to an index. The state is nil if
+// opening returns a recorded state, and its part, from which the log is complete up to an index. The state is nil if
 // there is none.
-func (r *Run) opening(last uint64) (state *store.State, at time.Duration) {
+func (r *Run) opening(last uint64) (*store.State, *recording.Part) {
 	first := last
 	for r.entries[first-1] != nil {
 		first--
@@ -159,9 +161,9 @@ func (r *Run) opening(last uint64) (state *store.State, at time.Duration) {
 		for _, m := range members {
 			r.addInitial(m)
 		}
-		return state, r.since(p.Header.At)
+		return state, p
 	}
-	return nil, 0
+	return nil, nil
 }
 
 // beginsBeforeStart reports whether the first stamp in the log from an index on is before r.Start.
@@ -177,11 +179,36 @@ func (r *Run) beginsBeforeStart(index uint64) bool {
 	return false
 }
 
-// commit applies the recorded log to state, up to an index.
-func (r *Run) commit(h *promise.History, state *store.State, start time.Duration, last uint64) {
-	h.Opening = promise.OpeningOf(state, start)
-	first := state.Index() + 1
+// commitFormer adds the entries of a release that only the converter can follow, with what they did in that release.
+func (r *Run) commitFormer(h *promise.History, from *recording.Part, first, last uint64) {
+	var entries []convert.Entry
 	for i := first; i <= last; i++ {
+		entries = append(entries, convert.Entry{Index: i, Term: r.entries[i].Term, Content: r.entries[i].content})
+	}
+	effects, err := from.TraceFormer(entries)
+	if err != nil {
+		panic(fmt.Sprintf("merge: entries that were played back already: %v", err))
+	}
+	for i, e := range entries {
+		c := promise.Commit{
+			At: r.entries[e.Index].At, Index: e.Index, Term: e.Term, EntryHash: promise.EntryHash(e.Content),
+			Answers: effects[i].Answers, Events: effects[i].Events,
+		}
+		if len(e.Content) > 0 {
+			c.Entry, _ = wire.DecodeEntry(e.Content) // the converter has decoded it
+		}
+		h.Commits = append(h.Commits, c)
+	}
+}
+
+// commit applies the recorded log to state, up to an index.
+func (r *Run) commit(h *promise.History, state *store.State, from *recording.Part, last uint64) {
+	h.Opening = promise.OpeningOf(state, r.since(from.Header.At))
+	first := state.Index() + 1
+	if r.isFormer = from.Header.IsFormer(); r.isFormer {
+		r.commitFormer(h, from, first, last)
+	}
+	for i := first + uint64(len(h.Commits)); i <= last; i++ {
 		e := r.entries[i]
 		if _, err := h.Commit(state, e.At, i, e.Term, e.content); err != nil {
 			panic(fmt.Sprintf("merge: entry %d, which an actor has already decoded: %v", i, err))
@@ -447,6 +474,11 @@ func (r *Run) Judge() *sim.Result {
 	unknown := maps.Clone(uncheckable)
 	if why := r.retagged(); why != "" {
 		unknown["targets-respected"] = why
+	}
+	if r.isFormer {
+		for _, p := range promise.All {
+			unknown[p.Name] = "the judges know only the rules of this release"
+		}
 	}
 	result.Verdicts, result.Kept = script.Judge(&scenario.Scenario{}, nil, h, unknown)
 	for i := range result.Verdicts {

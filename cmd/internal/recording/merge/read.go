@@ -30,8 +30,9 @@ type Run struct {
 	Lives []*Life // by member and time
 	Steps int
 
-	history *promise.History // built on first use
-	missing string           // the part of the log that is not known
+	history  *promise.History // built on first use
+	missing  string           // the part of the log that is not known
+	isFormer bool             // the log is of a release up to 1.3.0
 
 	members   map[string]*member
 	entries   map[uint64]*entry // of the log, by index

@@ -33,11 +33,12 @@ var network = scenario.Network{Latency: scenario.Range{Lo: time.Millisecond, Hi:
 func (r *Run) Scenario() *scenario.Scenario {
 	h, _ := r.History()
 	w := &writer{
-		history: h,
-		start:   h.Opening.At,
-		members: map[string]scenario.Target{},
-		jobs:    map[string]bool{},
-		seen:    map[string]*behavior{},
+		requests: map[string]bool{},
+		history:  h,
+		start:    h.Opening.At,
+		members:  map[string]scenario.Target{},
+		jobs:     map[string]bool{},
+		seen:     map[string]*behavior{},
 	}
 	if len(h.Opening.Jobs) > 0 {
 		w.start -= leadTime
@@ -93,6 +94,8 @@ type writer struct {
 	members map[string]scenario.Target // scenario names, by real name
 	jobs    map[string]bool            // the jobs that exist
 	seen    map[string]*behavior       // by job
+
+	requests map[string]bool // the ids of those that have taken effect
 }
 
 // behavior summarizes the processes of a job.
@@ -213,6 +216,12 @@ func (w *writer) commit(c *promise.Commit) {
 	for i, command := range c.Entry.GetCommands() {
 		if i >= len(c.Answers) || !c.Answers[i].GetChanged() {
 			continue
+		}
+		if id := command.GetRequestId(); id != "" {
+			if w.requests[id] {
+				continue // a retry gets the first answer again
+			}
+			w.requests[id] = true
 		}
 		step := scenario.Step{When: w.at(c.At)}
 		switch body := command.GetBody().(type) {

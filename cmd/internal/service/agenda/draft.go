@@ -36,9 +36,6 @@ func ParseDraft(c *gateway.Client, j job.Job) (d Draft, err error) {
 		if view, err := c.PeekJob(j.Name); err == nil {
 			d.created = wire.Time(view.GetRecord().GetCreatedNs())
 			d.job.Metadata = view.GetRecord().GetJob().GetMetadata()
-			stored := gateway.DefinitionOf(view)
-			d.job.Rules = stored.Rules
-			d.job.Former = stored.Former
 		}
 	}
 	spec := d.job.ScheduleSpec(d.catalog.Config, d.created)

@@ -9,7 +9,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/pause"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
@@ -48,7 +47,7 @@ func (a *Agenda) Held(c *gateway.Client, name string, missed pause.Missed) (*api
 	}
 	for i, j := range jobs {
 		isOverdue := !j.head.IsZero() && j.head.Before(now)
-		if j.hasOpen && isOverdue && p.CoversJob(j.name, j.scope) && k.Has(feature.RunsByHand) {
+		if j.hasOpen && isOverdue && p.CoversJob(j.name, j.scope) {
 			open, err := j.openByHand(c)
 			if err != nil {
 				return nil, err

@@ -16,10 +16,9 @@ type request struct {
 	at       archive.Location
 	takeOver bool
 
-	cluster  string                 // the origin of its id
-	state    *orrerypb.ArchiveState // nil: it never had an archive
-	upgraded bool                   // the state can store an identity
-	found    archive.Survey
+	cluster string                 // the origin of its id
+	state   *orrerypb.ArchiveState // nil: it never had an archive
+	found   archive.Survey
 }
 
 // decision says how the cluster continues in a storage.

@@ -20,8 +20,7 @@ import (
 // testTimeout is how long a server may take for a test. A storage that hangs fails the first.
 const testTimeout = 15 * time.Second
 
-// Test is the request to a server to try a location: only servers have its credentials. One of 1.1.0 knows only At,
-// Member and Written.
+// Test is the request to a server to try a location: only servers have its credentials.
 type Test struct {
 	At archive.Location
 
@@ -44,7 +43,7 @@ type Result struct {
 
 	Object  string // the name of the server's test object; "": that of the server
 	Written string // its text
-	HasRuns bool   // the archive has files of executions; this is all that 1.1.0 surveys
+	HasRuns bool   // the archive has files of executions
 
 	Survey  *archive.Survey
 	Cluster string // with Survey: the origin of the cluster's id
@@ -155,15 +154,10 @@ func (s servers) ask(server api.Member, t Test) (Result, error) {
 	return r, nil
 }
 
-// survey returns the first server that can take a survey, and its result.
+// survey has the first server take a survey, and returns that server and its result.
 func (s servers) survey(trace archive.Trace) (api.Member, Result, error) {
-	for _, server := range s.all {
-		if r, err := s.ask(server, Test{Survey: &trace}); err != nil || r.Survey != nil {
-			return server, r, err
-		}
-	}
-	return api.Member{}, Result{}, check.Errorf(check.Conflict,
-		"the servers run an older release, which cannot tell whose archive this is: upgrade them first, or ask one of them")
+	r, err := s.ask(s.all[0], Test{Survey: &trace})
+	return s.all[0], r, err
 }
 
 // testAll has one server test the location, and then all others. It returns their test, which demands the first one's

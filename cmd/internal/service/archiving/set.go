@@ -8,8 +8,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
-	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -47,13 +45,6 @@ func (r *request) prepare(c *gateway.Client, members Members) (d decision, _ err
 		return d, err
 	}
 	r.state = settings.Archive
-	r.upgraded = settings.Has(feature.ArchiveID)
-	if r.at.Addressing != "" && !r.upgraded {
-		return d, check.Errorf(check.Conflict, "addressing: needs this release on all servers: upgrade them first")
-	}
-	if r.at.SSE != "" && !settings.Has(feature.SSE) {
-		return d, check.Errorf(check.Conflict, "sse: needs this release on all servers: upgrade them first")
-	}
 	servers, err := serversOf(c, members, r.at)
 	if err != nil {
 		return d, err
@@ -85,9 +76,6 @@ func (r *request) prepare(c *gateway.Client, members Members) (d decision, _ err
 
 func (r *request) command(d decision) *orrerypb.SetArchive {
 	location := &orrerypb.ArchiveLocation{Url: r.at.URL, Endpoint: r.at.Endpoint, Region: r.at.Region}
-	if !r.upgraded { // the leader adopts the mark later
-		return &orrerypb.SetArchive{Location: location}
-	}
 	location.Addressing = r.at.Addressing
 	location.Sse = r.at.SSE
 	location.SseKmsKeyId = r.at.SSEKMSKeyID

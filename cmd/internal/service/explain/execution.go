@@ -156,18 +156,7 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, j job.Job) api.Why {
 	if short != "" && len(c.Members) > 0 && endedUnplaced(r) {
 		w.Text += " Now " + short + "."
 	}
-	upgrades := placement.Upgrades(where, c.Members)
-	if upgrades != "" && !strings.Contains(w.Text, upgrades) && isLimitedBy(r, where) {
-		w.Text += " Some members are left out: " + upgrades + "."
-	}
 	return w
-}
-
-// isLimitedBy reports whether more members would make a difference to an execution: it is for all of them, or
-// waits for one.
-func isLimitedBy(r *orrerypb.ExecutionRecord, where placement.Placement) bool {
-	inBackoff := func(s *orrerypb.SlotRecord) bool { return execution.State(s.GetState()) == execution.StateBackoff }
-	return where.Count() != 1 || WaitsForMember(r) || slices.ContainsFunc(r.GetSlots(), inBackoff)
 }
 
 // whyUnplaced explains why an execution waits for a member. paused has a phrase for each member in a pause; these

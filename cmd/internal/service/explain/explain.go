@@ -215,7 +215,7 @@ func (c Cluster) findAction(
 	req *orrerypb.ListAuditRequest, matches func(*orrerypb.AuditRecord) bool,
 ) *orrerypb.AuditRecord {
 	req.Limit = maxAuditRows
-	rows, _ := c.State.Audit(req) // an older release has no audit log, and the explanation is correct without it
+	rows, _ := c.State.Audit(req) // the explanation is correct without the row
 	if i := slices.IndexFunc(rows, matches); i >= 0 {
 		return rows[i]
 	}

@@ -21,7 +21,7 @@ func (c Cluster) aboutResources(r *orrerypb.ExecutionRecord, j job.Job) string {
 	if c.State == nil || !WaitsForMember(r) || len(needs) == 0 {
 		return ""
 	}
-	// An older release has none.
+	// The explanation is correct without them.
 	uses, _ := c.State.ResourceUse(&orrerypb.ResourceUseRequest{
 		Names:     slices.Sorted(maps.Keys(needs)),
 		Execution: r.GetId(),

@@ -49,7 +49,7 @@ func (c Cluster) aboutRoom(r *orrerypb.ExecutionRecord, j job.Job) (text string)
 		switch {
 		case list == queue.Bounded && int64(r.GetProgress().GetParallel())*room.perItem >= room.size:
 			text += fmt.Sprintf(" With %s, its items can take all of %s, and other executions then wait.",
-				boundOfList(j), room.name)
+				"parallel: "+j.Parallel.String(), room.name)
 		case list == queue.Unbounded && tight && room.headroom > 0:
 			text += fmt.Sprintf(" Its items leave %d free for other executions; set parallel to use more.",
 				room.headroom)
@@ -58,15 +58,6 @@ func (c Cluster) aboutRoom(r *orrerypb.ExecutionRecord, j job.Job) (text string)
 		}
 	}
 	return text
-}
-
-// boundOfList returns the setting, such as "parallel: 8" or "rules: 7", that exempts a job's items from leaving a
-// quarter of the slots free for other work.
-func boundOfList(j job.Job) string {
-	if j.Parallel.N == 0 {
-		return fmt.Sprintf("rules: %d", j.Rules)
-	}
-	return fmt.Sprintf("parallel: %v", j.Parallel)
 }
 
 // waitsForRoom reports whether an execution could start an attempt now, if it had a member and its resources.
@@ -194,7 +185,7 @@ func (c Cluster) aboutLargestHolder(r *orrerypb.ExecutionRecord, in room) string
 	full := in.use.GetUsed() >= in.size
 	switch list := queue.ListOf(&other); {
 	case list == queue.Bounded && full:
-		return fmt.Sprintf(" The job %s sets %s, so its items leave none free.", other.Name, boundOfList(other))
+		return fmt.Sprintf(" The job %s sets %s, so its items leave none free.", other.Name, "parallel: "+other.Parallel.String())
 	case list == queue.Unbounded && !full && x.GetProgress().GetDue() > 0 && x.GetRank() < r.GetRank():
 		return fmt.Sprintf(" While items of %s wait, the remaining capacity is reserved for executions of priority "+
 			"%d or higher.",

@@ -12,7 +12,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/placement"
-	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -90,13 +89,8 @@ func (c Cluster) lacksFile(r *orrerypb.ExecutionRecord, j job.Job) string {
 	return "its file is only on " + strings.Join(r.GetSeenBy(), ", ") + ", where the job cannot run now"
 }
 
-// Of returns the wait of one of the job's executions, which may depend on where its file is, and on what it was handed.
+// Of returns the wait of one of the job's executions, which may depend on where its file is.
 func (w Wait) Of(r *orrerypb.ExecutionRecord) Wait {
-	if w.cluster != nil && wire.ParentFeatures(r, w.job) != 0 {
-		own := w.cluster.about(r).WaitOf(*w.job)
-		w.Kind = own.Kind
-		w.Shortfall = own.Shortfall
-	}
 	if w.Shortfall == "" && w.cluster != nil {
 		w.Shortfall = w.cluster.lacksFile(r, *w.job)
 		if w.Shortfall != "" {
@@ -167,11 +161,6 @@ func (c Cluster) placement(j job.Job) placement.Placement {
 	if c.Confine != nil {
 		p.Confinement = c.Confine(&j)
 	}
-	p.Needs |= wire.ParentFeatures(c.execution, &j)
-	if c.State != nil && slices.ContainsFunc(c.Members, func(m placement.Candidate) bool { return m.Missing != 0 }) {
-		view, _ := c.State.Job(j.Name) // without it, only the job's own needs are known
-		p.Needs |= placement.Features(view.GetNeeds())
-	}
 	return p
 }
 
@@ -194,7 +183,7 @@ func Waits(c *gateway.Client, jobs []string) map[string]Wait {
 	if err != nil {
 		return nil // reasons are optional
 	}
-	cluster := Of(c, k, gateway.CandidatesOf(c.MembersWithFeatures()))
+	cluster := Of(c, k, gateway.CandidatesOf(c.MembersAsLeaderSees()))
 	all := map[string]Wait{}
 	read := map[string]bool{}
 	for _, name := range jobs {
@@ -241,17 +230,4 @@ func AddWaits(c *gateway.Client, records []*orrerypb.ExecutionRecord, list []api
 			x.Reason = cmp.Or(x.Reason, "waits") + ": " + x.WaitsFor
 		}
 	}
-}
-
-// UpgradeWarnings warns if a job would wait, or leave members out, until they are upgraded.
-func UpgradeWarnings(p placement.Placement, members []placement.Candidate) []string {
-	p.Uses = nil // other members than the leader do not know them
-	switch upgrades := placement.Upgrades(p, members); {
-	case upgrades == "":
-	case !slices.ContainsFunc(members, p.Suits):
-		return []string{"waits: " + upgrades}
-	case p.Count() != 1:
-		return []string{"leaves members out: " + upgrades}
-	}
-	return nil
 }

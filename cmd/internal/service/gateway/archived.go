@@ -159,7 +159,7 @@ func outboxRequest(q archive.Query, last *orrerypb.ArchiveRow) *orrerypb.ListArc
 
 func (c *Client) readOutbox(req *orrerypb.ListArchiveRowsRequest) (*orrerypb.Response, error) {
 	req = proto.CloneOf(req) // the Gateway actor retains requests
-	return c.readIfKnown(&orrerypb.Request{Body: &orrerypb.Request_ListArchiveRows{ListArchiveRows: req}})
+	return c.read(&orrerypb.Request{Body: &orrerypb.Request_ListArchiveRows{ListArchiveRows: req}})
 }
 
 // archivedExecution returns an execution that the state lacks. The error is notFound unless something is missing that

@@ -10,7 +10,7 @@ import (
 )
 
 // Concerns returns what the state knows about jobs that need attention: about all, or about one and those before and
-// after it. cut reports that there are more. A server of an older release only tells which jobs have failed.
+// after it. cut reports that there are more.
 func (c *Client) Concerns(job string, now time.Time) (all []*orrerypb.Concern, cut bool, err error) {
 	response, err := c.Inspect(&orrerypb.AttentionRequest{Job: job, NowNs: wire.Nanos(now)})
 	return response.GetConcerns(), response.GetCut(), err
@@ -22,24 +22,7 @@ func (c *Client) Inspect(request *orrerypb.AttentionRequest) (*orrerypb.Response
 	for _, m := range c.gateway.member.Members() {
 		request.Slots[m.Name] = int64(m.Slots)
 	}
-	response, err := c.read(&orrerypb.Request{Body: &orrerypb.Request_Attention{Attention: request}})
-	if !isUnknownKind(err) {
-		return response, err
-	}
-	failed, total, err := c.FirstJobs(PageSize, &orrerypb.ListJobsRequest{
-		Status:   "failed",
-		Disabled: OnlyEnabled,
-		Query:    request.Job,
-	})
-	response = &orrerypb.Response{Cut: total > len(failed)}
-	for _, v := range failed {
-		j := v.GetState()
-		concern := store.ConcernOf(j, attention.Failed, wire.Time(j.GetLastErrorNs()))
-		concern.SinceNs = concern.AtNs
-		concern.Execution = j.GetLastFailure()
-		response.Concerns = append(response.Concerns, concern)
-	}
-	return response, err
+	return c.read(&orrerypb.Request{Body: &orrerypb.Request_Attention{Attention: request}})
 }
 
 // Acknowledge replaces the acknowledgement of a job, or withdraws it if it has no kinds.
@@ -53,9 +36,6 @@ func (c *Client) Acknowledge(a *orrerypb.Acknowledge) error {
 		target: a.GetJob(),
 		body:   &orrerypb.Request{Body: &orrerypb.Request_Acknowledge{Acknowledge: a}},
 	})
-	if isUnknownKind(err) {
-		return ErrOlderRelease
-	}
 	return err
 }
 
@@ -66,8 +46,5 @@ func (c *Client) Dismiss(d *orrerypb.Dismiss) error {
 		target: d.GetJob(),
 		body:   &orrerypb.Request{Body: &orrerypb.Request_Dismiss{Dismiss: d}},
 	})
-	if isUnknownKind(err) {
-		return ErrOlderRelease
-	}
 	return err
 }

@@ -5,7 +5,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -49,11 +48,8 @@ func (c *Client) Note(action, about, scope string) error {
 		return err
 	}
 	c.request.Listener.Writing(action, about)
-	if _, err := c.commit(request); check.CodeOf(err) != check.Conflict {
-		// Servers of an older release have no audit log.
-		return err
-	}
-	return nil
+	_, err := c.commit(request)
+	return err
 }
 
 // Audit returns a range of the audit log, and its length.

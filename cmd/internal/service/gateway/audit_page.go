@@ -9,7 +9,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -120,7 +119,7 @@ func (c *Client) keptAudit(q AuditQuery) (AuditPage, error) {
 // keptAuditPage answers from the state alone, and says what that lacks.
 func (c *Client) keptAuditPage(q AuditQuery, s Settings) (AuditPage, error) {
 	page, err := c.keptAudit(q)
-	if err != nil || (!s.Has(feature.ArchiveGaps) && !c.hadArchive(s)) {
+	if err != nil {
 		return page, err
 	}
 	reachNs := q.Filter.FromNs
@@ -140,11 +139,8 @@ func (q AuditQuery) excludes(entry *orrerypb.AuditRecord) bool {
 }
 
 // auditCompleteness returns since when the state has all entries, or zero if it has from a time on, and an id from
-// which on the order of time is that of the ids. That is 0 from an older release, which knows neither.
+// which on the order of time is that of the ids.
 func (c *Client) auditCompleteness(s Settings, fromNs int64) (since time.Time, orderedFrom uint64, err error) {
-	if !s.Has(feature.ArchiveGaps) {
-		return Never, 0, nil
-	}
 	response, err := c.read(auditRequest(&orrerypb.ListAuditRequest{Completeness: true, FromNs: fromNs}))
 	return wire.Time(response.GetCompleteSinceNs()), response.GetOrderedFrom(), err
 }

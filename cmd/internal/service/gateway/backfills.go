@@ -10,7 +10,7 @@ import (
 
 // Backfills returns the backfills that a job is part of, latest first.
 func (c *Client) Backfills(job string) ([]*orrerypb.BackfillRecord, error) {
-	response, err := c.readUpgraded(&orrerypb.Request{
+	response, err := c.read(&orrerypb.Request{
 		Body: &orrerypb.Request_ListBackfills{ListBackfills: &orrerypb.ListBackfillsRequest{Job: job}},
 	})
 	return response.GetBackfills(), err

@@ -1,11 +1,7 @@
 package gateway
 
 import (
-	"cmp"
-
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -14,24 +10,7 @@ import (
 
 // Bookings returns a page of a job's bookings, and their number. cut reports that another page follows.
 func (c *Client) Bookings(r *orrerypb.ListBookingsRequest) (page []*orrerypb.Booking, total int, cut bool, err error) {
-	if r.GetFailed() {
-		if s, err := c.Settings(); err != nil || !s.Has(feature.BookingRetries) {
-			return nil, 0, false, cmp.Or[error](
-				err, check.Errorf(check.Conflict, "failed bookings are listed once all servers run this release"),
-			)
-		}
-	}
-	if r.GetHeld() { // an older server would list those that wait
-		if s, err := c.Settings(); err != nil || !s.Has(feature.Restores) {
-			return nil, 0, false, err
-		}
-	}
-	if r.GetSearch() != "" {
-		if err := c.checkSearches(); err != nil {
-			return nil, 0, false, err
-		}
-	}
-	response, err := c.readUpgraded(&orrerypb.Request{Body: &orrerypb.Request_ListBookings{ListBookings: r}})
+	response, err := c.read(&orrerypb.Request{Body: &orrerypb.Request_ListBookings{ListBookings: r}})
 	c.reflects(response.GetIndex())
 	return response.GetBookings(), int(response.GetTotal()), response.GetCut(), err
 }

@@ -38,7 +38,6 @@ func (k Catalog) view(v *orrerypb.NamedView) api.NamedView {
 		Version:    record.GetVersion(),
 		Written:    wire.Time(record.GetUpdatedNs()),
 		By:         record.GetAuthor().GetWho(),
-		Rules:      record.GetRules(),
 	}
 	if view.Kind == api.KindScope {
 		scope := wire.ToScope(named)

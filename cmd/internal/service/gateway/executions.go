@@ -109,10 +109,7 @@ func (c *Client) SearchExecutions(
 	r *orrerypb.ListExecutionsRequest,
 ) (found []*orrerypb.ExecutionRecord, more uint64, err error) {
 	for r.Looks = ScanPerRequest; ; r.Limit /= 2 {
-		response, err := c.untilUpgraded(func() (*orrerypb.Response, error) {
-			response, err := c.read(executionsRequest(r))
-			return response, cmp.Or(err, checkFiltersApplied(r, response))
-		})
+		response, err := c.read(executionsRequest(r))
 		switch {
 		case err == nil:
 			c.reflects(response.GetIndex())
@@ -124,7 +121,7 @@ func (c *Client) SearchExecutions(
 }
 
 // CompleteSince returns the creation time before which executions of a list may have left the history. It is zero if
-// none has, and from a server of an older release. Call it after reading the list: the time never decreases.
+// none has. Call it after reading the list: the time never decreases.
 func (c *Client) CompleteSince(r *orrerypb.ListExecutionsRequest) (time.Time, error) {
 	r = proto.CloneOf(r)
 	// No execution is before 1.
@@ -148,13 +145,7 @@ func countRequest(now time.Time) *orrerypb.Request {
 
 // Count counts jobs and executions by their state.
 func (c *Client) Count(now time.Time) (*orrerypb.Count, error) {
-	response, err := c.readUpgraded(countRequest(now))
-	return response.GetCount(), err
-}
-
-// CountIfKnown is Count, but nil from a server of an older release.
-func (c *Client) CountIfKnown(now time.Time) (*orrerypb.Count, error) {
-	response, err := c.readIfKnown(countRequest(now))
+	response, err := c.read(countRequest(now))
 	return response.GetCount(), err
 }
 
@@ -172,7 +163,7 @@ func (c *Client) Run(r *orrerypb.RunRequest) (Written, error) {
 	body := &orrerypb.Request{Body: &orrerypb.Request_RunForDate{RunForDate: r}}
 	if len(r.Items) > 0 {
 		body.Body = &orrerypb.Request_RunItems{RunItems: r}
-	} else if r.Date == 0 && r.Values == nil { // older releases know this request, and would ignore these fields in it
+	} else if r.Date == 0 && r.Values == nil {
 		body.Body = &orrerypb.Request_Run{Run: r}
 	}
 	return c.write(change{action: store.ActionRunJob, target: r.GetName(), body: body})
@@ -182,7 +173,7 @@ func (c *Client) Run(r *orrerypb.RunRequest) (Written, error) {
 func (c *Client) Cancel(execution uint64, items ...string) error {
 	r := &orrerypb.CancelRequest{Execution: execution, Items: items}
 	body := &orrerypb.Request{Body: &orrerypb.Request_Cancel{Cancel: r}}
-	if len(items) > 0 { // an older release would cancel all
+	if len(items) > 0 {
 		body.Body = &orrerypb.Request_CancelItems{CancelItems: r}
 	}
 	_, err := c.write(change{action: store.ActionCancelExecution, target: api.FormatID(execution), body: body})
@@ -208,16 +199,13 @@ func (c *Client) Release(execution uint64) error {
 		action: store.ActionReleaseExecution, target: api.FormatID(execution), fits: hasExecution,
 		body: &orrerypb.Request{Body: &orrerypb.Request_Release{Release: &orrerypb.Release{Execution: execution}}},
 	})
-	if isUnknownKind(err) {
-		return ErrOlderRelease
-	}
 	return err
 }
 
 // Repair runs again what did not succeed in an execution, or marks it as done. The answer has the first new execution.
 func (c *Client) Repair(r *orrerypb.Repair) (Written, error) {
 	body := &orrerypb.Request{Body: &orrerypb.Request_Repair{Repair: r}}
-	if len(r.Items) > 0 { // an older release would repair all
+	if len(r.Items) > 0 {
 		body.Body = &orrerypb.Request_RepairItems{RepairItems: r}
 	}
 	return c.write(change{
@@ -243,12 +231,9 @@ func (c *Client) Ping(p *orrerypb.PingRequest) error {
 }
 
 // Work returns where the work stands that a retry or a new run would do. The result is nil if nothing is known
-// against it, or if the server that answers has a release that cannot tell.
+// against it.
 func (c *Client) Work(r *orrerypb.WorkRequest) (*orrerypb.Standing, error) {
 	response, err := c.read(&orrerypb.Request{Body: &orrerypb.Request_Work{Work: r}})
-	if isUnknownKind(err) {
-		return nil, nil
-	}
 	return response.GetStanding(), err
 }
 

@@ -7,8 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// Fills returns the use of the quotas by scope, and the shared tables that are full for the reader. Servers of an
-// older release report neither.
+// Fills returns the use of the quotas by scope, and the shared tables that are full for the reader.
 func (c *Client) Fills() (quotas map[string][]api.QuotaUse, full []*orrerypb.Fill, err error) {
 	response, err := c.read(&orrerypb.Request{
 		Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{FillsAtNs: time.Now().UnixNano()}},

@@ -3,7 +3,6 @@
 //
 //   - a caller reads only what its roles allow, and never an older state than it has seen (read.go, caller.go);
 //   - a write takes effect once for its idempotency key, and is logged (write.go);
-//   - servers of an older release are recognized (version.go).
 //
 // A member has one [Gateway], and each request one [Client]. Errors have the codes of package check.
 package gateway
@@ -32,7 +31,6 @@ type Gateway struct {
 
 	lastSettings atomic.Pointer[Settings]
 	lastCatalog  atomic.Pointer[Catalog]
-	selections   selectionCache
 	archives     archiveReaders
 }
 
@@ -97,14 +95,6 @@ type Request struct {
 	From   string      // the caller's address, for the audit log
 	Role   access.Role // reads show only the scopes in which the caller has this role; at least read
 
-	// OldClient is set for the command lines and Go clients of release 1.1.0 or earlier. They do not know the job keys
-	// that were added later, such as "rules" and "approval".
-	OldClient bool
-
-	// DropsVersion9Keys is set for the command lines and Go clients of release 1.2 or earlier. They do not know the
-	// job keys that were added later, such as "latest_only".
-	DropsVersion9Keys bool
-
 	// MayBeOfDkron is set unless the client shows that it was written for Orrery.
 	MayBeOfDkron bool
 
@@ -150,12 +140,6 @@ type Client struct {
 
 // Context returns the context of the request.
 func (c *Client) Context() context.Context { return c.ctx }
-
-// IsOld returns [Request.OldClient].
-func (c *Client) IsOld() bool { return c.request.OldClient }
-
-// DropsVersion9Keys returns [Request.DropsVersion9Keys].
-func (c *Client) DropsVersion9Keys() bool { return c.request.DropsVersion9Keys }
 
 // MayBeOfDkron returns [Request.MayBeOfDkron].
 func (c *Client) MayBeOfDkron() bool { return c.request.MayBeOfDkron }

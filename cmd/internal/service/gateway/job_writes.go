@@ -43,7 +43,7 @@ func (c *Client) Toggle(r *orrerypb.ToggleRequest) (Written, error) {
 
 // RenameJob gives a job another name, if it is at a version; 0: any.
 func (c *Client) RenameJob(name, to string, version uint64) (Written, error) {
-	done, err := c.write(change{
+	return c.write(change{
 		action: store.ActionRenameJob, target: name,
 		body: &orrerypb.Request{
 			Body: &orrerypb.Request_RenameJob{
@@ -51,10 +51,6 @@ func (c *Client) RenameJob(name, to string, version uint64) (Written, error) {
 			},
 		},
 	})
-	if isUnknownKind(err) {
-		err = check.Errorf(check.Conflict, "jobs can be renamed once all servers run this release")
-	}
-	return done, err
 }
 
 // ClearHistory deletes the closed executions of a job and resets its counters.
@@ -75,8 +71,7 @@ const (
 	MaxJobsBytes = actors.MaxRequest - MaxMemo - 4<<10
 )
 
-// WriteJobs makes all changes atomically; the state must have [feature.Lists]. It returns the memo
-// of the first request with this idempotency key.
+// WriteJobs makes all changes atomically. It returns the memo of the first request with this idempotency key.
 func (c *Client) WriteJobs(all *orrerypb.WriteJobsRequest) (memo []byte, err error) {
 	for _, put := range all.Puts {
 		if err := c.checkKeysOf(put); err != nil {
@@ -86,9 +81,6 @@ func (c *Client) WriteJobs(all *orrerypb.WriteJobsRequest) (memo []byte, err err
 	request := &orrerypb.Request{Body: &orrerypb.Request_WriteJobs{WriteJobs: all}}
 	if err := c.sign(request); err != nil {
 		return nil, err
-	}
-	if err := c.checkSupported(request); err != nil {
-		return nil, NothingChanged{check.Errorf(check.CodeOf(err), "%v", err)}
 	}
 	if len(all.Puts)+len(all.Deletes) == 0 && request.RequestId == "" {
 		return all.Memo, nil
@@ -116,10 +108,10 @@ func (c *Client) WriteJobs(all *orrerypb.WriteJobsRequest) (memo []byte, err err
 }
 
 // Try returns what the state would object to if the caller made some writes. A caller who may write nowhere asks for
-// somebody who may. Servers of an older release object to nothing.
+// somebody who may.
 func (c *Client) Try(r *orrerypb.TrialRequest) ([]*orrerypb.Objection, error) {
 	r.ForWriter = !c.Caller().MayWrite()
-	response, err := c.readIfKnown(&orrerypb.Request{Author: c.Author(), Body: &orrerypb.Request_Trial{Trial: r}})
+	response, err := c.read(&orrerypb.Request{Author: c.Author(), Body: &orrerypb.Request_Trial{Trial: r}})
 	return response.GetObjections(), err
 }
 

@@ -112,12 +112,7 @@ func (c *Client) jobList(r *orrerypb.ListJobsRequest) longList[*orrerypb.JobView
 		client: c, ordered: r.Sort == "" || r.Sort == "name",
 		id: func(v *orrerypb.JobView) uint64 { return v.GetState().GetUid() }, records: (*orrerypb.Response).GetJobs,
 		read: func(start, limit uint64, part *orrerypb.ListPart) (*orrerypb.Response, error) {
-			if r.Description != "" {
-				if err := c.checkSearches(); err != nil {
-					return nil, err
-				}
-			}
-			response, err := c.readUpgraded(pageOfJobs(r, start, limit, part))
+			response, err := c.read(pageOfJobs(r, start, limit, part))
 			c.reflects(response.GetIndex())
 			return response, err
 		},
@@ -138,24 +133,20 @@ func pageOfJobs(r *orrerypb.ListJobsRequest, start, limit uint64, part *orrerypb
 }
 
 // Schedules returns the enabled jobs in groups with the same due times and pauses, by their first names. ok is false if
-// there are too many groups for one answer, or the server runs an older release.
+// there are too many groups for one answer.
 func (c *Client) Schedules(r *orrerypb.SchedulesRequest) (groups []*orrerypb.ScheduleGroup, ok bool, err error) {
 	response, err := c.read(&orrerypb.Request{Body: &orrerypb.Request_Schedules{Schedules: r}})
-	if isUnknownKind(err) || exceedsMessageSize(err) {
+	if exceedsMessageSize(err) {
 		return nil, false, nil
 	}
 	c.reflects(response.GetIndex())
 	return response.GetSchedules(), err == nil && !response.GetCut(), err
 }
 
-// FirstJobs returns the start of a list, and its length. The request must be valid: if the server does not know its
-// status or order, the error is [ErrOlderRelease].
+// FirstJobs returns the start of a list, and its length.
 func (c *Client) FirstJobs(limit int, r *orrerypb.ListJobsRequest) ([]*orrerypb.JobView, int, error) {
 	r.Limit = uint64(limit)
 	response, err := c.read(&orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: r}})
-	if isUnknownFilter(err) {
-		err = ErrOlderRelease
-	}
 	return response.GetJobs(), int(response.GetTotal()), err
 }
 
@@ -174,7 +165,7 @@ func (c *Client) Runs(jobs []*orrerypb.JobView, latest uint32) (map[uint64]*orre
 		for _, v := range some {
 			r.Uids = append(r.Uids, v.GetState().GetUid())
 		}
-		response, err := c.readUpgraded(&orrerypb.Request{Body: &orrerypb.Request_ListRuns{ListRuns: r}})
+		response, err := c.read(&orrerypb.Request{Body: &orrerypb.Request_ListRuns{ListRuns: r}})
 		if err != nil {
 			return nil, err
 		}
@@ -188,7 +179,7 @@ func (c *Client) Runs(jobs []*orrerypb.JobView, latest uint32) (map[uint64]*orre
 // Chain returns at most limit of the jobs that needs and wait_for connect to a job, nearest first. cut reports that
 // there are more.
 func (c *Client) Chain(job string, limit uint64) (jobs []*orrerypb.JobView, cut bool, err error) {
-	response, err := c.readUpgraded(&orrerypb.Request{
+	response, err := c.read(&orrerypb.Request{
 		Body: &orrerypb.Request_Chain{Chain: &orrerypb.ChainRequest{Name: job, Limit: limit}},
 	})
 	if err == nil {
@@ -199,7 +190,7 @@ func (c *Client) Chain(job string, limit uint64) (jobs []*orrerypb.JobView, cut 
 
 // Forecasts returns the forecast for each finish_by that depends on a job.
 func (c *Client) Forecasts(job string) ([]*orrerypb.Forecast, error) {
-	response, err := c.readIfKnown(&orrerypb.Request{
+	response, err := c.read(&orrerypb.Request{
 		Body: &orrerypb.Request_Forecast{Forecast: &orrerypb.ForecastRequest{Name: job, NowNs: wire.Nanos(time.Now())}},
 	})
 	return response.GetForecasts(), err

@@ -140,16 +140,15 @@ func (c *Client) Members() []api.Member {
 		members[i].Resources = r.Resources
 		members[i].RunAs = r.RunAs
 		members[i].OnlySu = r.OnlySu
-		members[i].Outdated = r.NoParams
+		members[i].Outdated = r.Outdated
 		members[i].Sick = r.Sick && m.Status == api.MemberAlive
-		members[i].Missing = placement.FeatureNames(r.Missing)
 	}
 	return slices.DeleteFunc(members, func(m api.Member) bool { return !c.SeesMember(m) })
 }
 
-// MembersWithFeatures is [Client.Members], with what they cannot run also on other members than the leader. It asks
+// MembersAsLeaderSees is [Client.Members], and says which are outdated also on other members than the leader. It asks
 // the leader only while their versions differ.
-func (c *Client) MembersWithFeatures() []api.Member {
+func (c *Client) MembersAsLeaderSees() []api.Member {
 	members := c.Members()
 	if c.gateway.leaderMembers == nil ||
 		!slices.ContainsFunc(members, func(m api.Member) bool { return m.Version != members[0].Version }) {
@@ -160,7 +159,7 @@ func (c *Client) MembersWithFeatures() []api.Member {
 		reported[m.Name] = m
 	}
 	for i, m := range members {
-		members[i].Missing, members[i].Outdated = reported[m.Name].Missing, reported[m.Name].Outdated
+		members[i].Outdated = reported[m.Name].Outdated
 	}
 	return members
 }
@@ -231,12 +230,11 @@ func candidateOf(m api.Member) placement.Candidate {
 		Tags:         m.Tags,
 		Executors:    m.Executors,
 		Slots:        m.Slots,
-		Drains:       m.Draining,
+		Drains:       m.Draining || m.Outdated,
 		Sick:         m.Sick,
 		Has:          m.Resources,
 		Remote:       m.Remote.ToDomain(),
-		NoParams:     m.Outdated,
-		Missing:      placement.ParseFeatures(m.Missing),
+		Outdated:     m.Outdated,
 		RunAs:        m.RunAs,
 		OnlySu:       m.OnlySu,
 		UsersUnknown: m.Resources == nil && m.RunAs == "",

@@ -19,7 +19,7 @@ func (c *Client) Named(kind, name string, former bool) ([]api.NamedView, error) 
 		return nil, err
 	}
 	var views []*orrerypb.NamedView
-	if k.records != nil || name != "" { // servers of an older release have none, and do not know the request
+	if k.records != nil || name != "" {
 		views, err = c.namedViews(&orrerypb.ListNamedRequest{Kind: kind, Name: name, Former: former})
 	}
 	var usages map[string]*api.Usage

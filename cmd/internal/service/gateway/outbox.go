@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -10,11 +9,7 @@ import (
 // which an archive has an identity.
 func (c *Client) ArchiveSettings() (Settings, error) {
 	s, err := c.LatestSettings()
-	if err != nil || s.Has(feature.ArchiveID) {
-		return s, err
-	}
-	c.awaitSettings(func(s Settings) bool { return s.Has(feature.ArchiveID) })
-	return c.LatestSettings()
+	return s, err
 }
 
 // SetArchive sets the archive. The command has a location.
@@ -47,9 +42,5 @@ func (c *Client) FlushArchive() error {
 }
 
 func (c *Client) writeArchive(ch change) (Written, error) {
-	w, err := c.write(ch)
-	if isUnknownKind(err) {
-		return w, ErrOlderRelease
-	}
-	return w, err
+	return c.write(ch)
 }

@@ -2,7 +2,9 @@ package gateway
 
 import (
 	"slices"
+	"strings"
 
+	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -50,7 +52,7 @@ func (l longList[T]) pages(p Range, yield func(page []T, total int) bool) error 
 	return r.readOn(first)
 }
 
-// byOffset is like pages, for a short range or a server of an older release.
+// byOffset is like pages, for a short range.
 func (l longList[T]) byOffset(p Range, yield func(page []T, total int) bool) error {
 	all, total, err := collect(p, l.ordered, l.id, func(start, limit uint64) ([]T, uint64, error) {
 		response, err := l.read(start, limit, nil)
@@ -79,12 +81,12 @@ func (r *partReader[T]) readOn(response *orrerypb.Response) (err error) {
 		switch ids := rest.GetIds(); {
 		case len(ids) > 0:
 			response, err = r.fitting(func(size uint64) (*orrerypb.Response, error) {
-				return r.readPart(size, &orrerypb.ListPart{Ids: ids[:min(uint64(len(ids)), size)]})
+				return r.read(0, size, &orrerypb.ListPart{Ids: ids[:min(uint64(len(ids)), size)]})
 			})
 			rest = &orrerypb.ListRest{Ids: ids[min(uint64(len(ids)), r.size):], Last: rest.Last}
 		case rest.GetLast() != nil:
 			response, err = r.fitting(func(size uint64) (*orrerypb.Response, error) {
-				return r.readPart(size, &orrerypb.ListPart{After: rest.Last, Following: uint64(r.left)})
+				return r.read(0, size, &orrerypb.ListPart{After: rest.Last, Following: uint64(r.left)})
 			})
 			rest = response.GetRest()
 		default:
@@ -105,17 +107,6 @@ func (r *partReader[T]) give(response *orrerypb.Response) (more bool) {
 	return r.yield(page, r.total) && r.left > 0
 }
 
-// readPart reads a later part. During an upgrade, it may reach an older server than the first did.
-func (r *partReader[T]) readPart(size uint64, part *orrerypb.ListPart) (*orrerypb.Response, error) {
-	return r.client.untilUpgraded(func() (*orrerypb.Response, error) {
-		response, err := r.read(0, size, part)
-		if err == nil && response.GetRest() == nil {
-			return nil, ErrOlderRelease
-		}
-		return response, err
-	})
-}
-
 // fitting reads a page, and halves its size until it fits a message.
 func (r *partReader[T]) fitting(read func(size uint64) (*orrerypb.Response, error)) (*orrerypb.Response, error) {
 	for ; ; r.size /= 2 {
@@ -133,4 +124,9 @@ func (s idSet) add(id uint64) bool {
 	word, bit := s[id/64], uint64(1)<<(id%64)
 	s[id/64] = word | bit
 	return word&bit == 0
+}
+
+// exceedsMessageSize reports whether the Gateway actor has refused a response as too long for a message.
+func exceedsMessageSize(err error) bool {
+	return check.CodeOf(err) == check.Invalid && strings.Contains(err.Error(), "longer than a message between members")
 }

@@ -19,7 +19,6 @@ type lister struct {
 	offline
 	following uint64 // most ids in an answer
 	fits      int    // most jobs in an answer
-	older     bool   // it does not know parts
 	before    func() // is called before each read
 	asked     []*orrerypb.ListJobsRequest
 }
@@ -60,15 +59,13 @@ func (l *lister) Ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Response
 	r = proto.CloneOf(r)
 	list := r.GetListJobs()
 	l.asked = append(l.asked, list)
-	if l.older {
-		list.Part = nil
-	} else if list.Part != nil {
+	if list.Part != nil {
 		list.Part.Following = min(list.Part.Following, l.following)
 	}
 	response := l.state.Answer(r)
 	if len(response.Jobs) > l.fits {
 		return &orrerypb.Response{
-			Answer: &orrerypb.Answer{Code: string(check.Invalid), Text: "the answer is " + tooLongPhrase},
+			Answer: &orrerypb.Answer{Code: string(check.Invalid), Text: "the answer is longer than a message between members"},
 		}, nil
 	}
 	return response, nil
@@ -131,8 +128,7 @@ func TestAListInPartsLosesAndRepeatsNoJob(t *testing.T) {
 func TestRangesOfALongList(t *testing.T) {
 	l := newLister(t, 2500)
 	rapid.Check(t, func(t *rapid.T) {
-		l.following, l.older = rapid.SampledFrom([]uint64{100, 1500, 5000}).
-			Draw(t, "following"), rapid.Bool().Draw(t, "older")
+		l.following = rapid.SampledFrom([]uint64{100, 1500, 5000}).Draw(t, "following")
 		r := anyList(t)
 		all := l.whole(r)
 		start := rapid.IntRange(0, len(all)).Draw(t, "start")
@@ -158,15 +154,5 @@ func TestALongListIsNotReadByOffset(t *testing.T) {
 		if len(r.Part.Ids) != PageSize {
 			t.Errorf("a later request has %d ids", len(r.Part.Ids))
 		}
-	}
-}
-
-// An older server would answer a later request with the first page.
-func TestALaterPartIsNotTakenFromAnOlderServer(t *testing.T) {
-	l := newLister(t, 2*PageSize)
-	l.before = func() { l.older = len(l.asked) == 1 }
-	r := &orrerypb.ListJobsRequest{}
-	if names, _, err := l.names(r, All); err != nil || !slices.Equal(names, l.whole(r)) {
-		t.Errorf("%d jobs, %v", len(names), err)
 	}
 }

@@ -30,9 +30,6 @@ func (c *Client) AcknowledgeProblem(a *orrerypb.AcknowledgeProblem) error {
 		target: a.GetId(),
 		body:   &orrerypb.Request{Body: &orrerypb.Request_AcknowledgeProblem{AcknowledgeProblem: a}},
 	})
-	if isUnknownKind(err) {
-		return ErrOlderRelease
-	}
 	return err
 }
 

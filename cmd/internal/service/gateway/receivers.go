@@ -1,32 +1,17 @@
 package gateway
 
 import (
-	"cmp"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/receiver"
 )
-
-// CheckReceivers fails with Conflict while a server may run a release that would ignore stored receivers.
-func (c *Client) CheckReceivers() error {
-	knows := func(s Settings) bool { return s.Has(feature.Receivers) }
-	s, err := c.Settings()
-	if err == nil && !knows(s) && !knows(c.awaitSettings(knows)) {
-		return check.Errorf(check.Conflict, "receivers are managed here once all servers run this release")
-	}
-	return err
-}
 
 // PutReceiver creates a receiver, or replaces its address and whether it gets incidents. The error is Conflict if the name is
 // that of another service, or if there are too many.
 func (c *Client) PutReceiver(id receiver.ID, address string) error {
-	if err := cmp.Or(c.CheckReceivers(), c.checkService(id.Service)); err != nil {
-		return err
-	}
 	all, err := c.receivers()
 	former, exists := all[id.Name]
 	base := func(id receiver.ID) string { return strings.TrimSuffix(id.Service, receiver.IncidentsSuffix) }
@@ -44,19 +29,6 @@ func (c *Client) PutReceiver(id receiver.ID, address string) error {
 		}
 	}
 	return c.PutSecret(id.SecretName(), api.SecretValue{Value: address, Admin: true, Scope: access.AllScopes})
-}
-
-// checkService fails with Conflict while a server may run a release that would ignore a service.
-func (c *Client) checkService(service string) error {
-	if !receiver.IsNew(service) {
-		return nil
-	}
-	knows := func(s Settings) bool { return s.Has(feature.Incidents) }
-	s, err := c.Settings()
-	if err == nil && !knows(s) && !knows(c.awaitSettings(knows)) {
-		return check.Errorf(check.Conflict, "the service %s can be used once all servers run this release", service)
-	}
-	return err
 }
 
 // DeleteReceiver deletes a stored receiver.

@@ -7,7 +7,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -29,12 +28,8 @@ func (c *Client) Secrets(names ...string) ([]*orrerypb.SecretView, error) {
 	return response.GetSecrets(), err
 }
 
-// UnreadableSecrets describes the secrets that were encrypted with another key than this member's. It finds none until
-// all servers are upgraded.
+// UnreadableSecrets describes the secrets that were encrypted with another key than this member's.
 func (c *Client) UnreadableSecrets() ([]*orrerypb.SecretView, error) {
-	if s, err := c.Settings(); err != nil || !s.Has(feature.Restores) {
-		return nil, err
-	}
 	request := secretsRequest(nil, false)
 	request.GetListSecrets().WithoutMark = c.gateway.vault.Mark()
 	response, err := c.read(request)
@@ -126,15 +121,14 @@ func (c *Client) SealUnchecked(params job.Params, values map[string]string) (job
 	return params.Seal(values, c.gateway.vault.Seal)
 }
 
-// SealResults hides the results at the secret paths, and returns their values sealed. A cluster without a key, or whose
-// state is not upgraded yet, keeps them as they are.
+// SealResults hides the results at the secret paths, and returns their values sealed. A cluster without a key keeps
+// them as they are.
 func (c *Client) SealResults(
 	results map[string]string, secret []string,
 ) (shown map[string]string, sealed map[string][]byte, err error) {
 	key := c.gateway.vault.ResultsKey()
-	s, err := c.Settings()
-	if err != nil || key == nil || !s.Has(feature.HandOver) {
-		return results, nil, err
+	if key == nil {
+		return results, nil, nil
 	}
 	shown, hidden := job.HideResults(results, secret, task.Masks(nil).ApplyWith)
 	sealed, err = vault.SealResults(key, hidden)

@@ -7,10 +7,8 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"sync"
 
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -24,13 +22,6 @@ func (c *Client) Select(filter string, find func() ([]string, error)) ([]string,
 	}
 	if first, err := c.storedSelection(filter); first != nil || err != nil {
 		return first, err
-	}
-	settings, err := c.Settings()
-	if err != nil {
-		return nil, err
-	}
-	if !settings.Has(feature.Lists) {
-		return c.gateway.selections.get(c.Caller().keySpace()+"/"+key, filter, find)
 	}
 	names, err := find()
 	if err != nil {
@@ -120,34 +111,4 @@ func packSelection(p selection) (parts [][]byte) {
 		}
 		parts = append(parts, append([]byte{innerPart}, rest[:maxPart-1]...))
 	}
-}
-
-// selectionCache caches the latest selections on this member, while the state's version is too old to store them.
-type selectionCache struct {
-	mu     sync.Mutex
-	latest []cachedSelection
-}
-
-type cachedSelection struct {
-	key string
-	selection
-}
-
-// maxCachedSelections covers retries within seconds and limits the cache to a few megabytes.
-const maxCachedSelections = 16
-
-func (r *selectionCache) get(key, filter string, find func() ([]string, error)) ([]string, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, known := range r.latest {
-		if known.key == key && known.Filter == filter {
-			return known.Jobs, nil
-		}
-	}
-	names, err := find()
-	if err == nil {
-		r.latest = append(r.latest[max(0, len(r.latest)+1-maxCachedSelections):],
-			cachedSelection{key, selection{filter, names}})
-	}
-	return names, err
 }

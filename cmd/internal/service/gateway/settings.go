@@ -7,10 +7,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/restore"
-	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -29,7 +27,7 @@ type Settings struct {
 
 	Archive *orrerypb.ArchiveState // its location is nil unless there is an archive
 
-	Restored *orrerypb.Restored // of the latest restore; nil: there was none, or the server has an earlier release
+	Restored *orrerypb.Restored // of the latest restore; nil: there was none
 
 	version uint32 // of the state
 	stored  *orrerypb.ClusterConfig
@@ -54,7 +52,7 @@ func settingsOf(r *orrerypb.Response, err error) (Settings, error) {
 		restoredAt:     wire.Time(r.GetRestoredNs()),
 		lastExecution:  r.GetLastExecution(),
 	}
-	s.WritesPaused = r.GetWritesPaused() || s.CheckUnenforcedPause() != nil
+	s.WritesPaused = r.GetWritesPaused()
 	return s, err
 }
 
@@ -118,9 +116,6 @@ func (c *Client) recentSettings() (Settings, error) {
 
 // ConfigVersion identifies the values of Config, for [Client.SetConfigIf]. It is 0 while the state cannot check that.
 func (s Settings) ConfigVersion() uint64 {
-	if !s.Has(feature.SettingsMatch) {
-		return 0
-	}
 	hash := fnv.New64a()
 	fmt.Fprint(hash, api.FromConfig(s.Config))
 	return hash.Sum64()>>2 + 1 // within the range of other versions
@@ -142,9 +137,6 @@ func (c *Client) SetConfigIf(cfg job.ClusterConfig, version uint64) error {
 }
 
 func (c *Client) setConfig(cfg job.ClusterConfig, replaces *orrerypb.ClusterConfig) error {
-	if cfg.Compat != schedule.CompatDefault {
-		c.Await(Features{Compat: true})
-	}
 	_, err := c.write(change{
 		action: store.ActionSetConfig,
 		body: &orrerypb.Request{
@@ -174,14 +166,10 @@ func (c *Client) pause(r *orrerypb.PauseRequest) error {
 	return err
 }
 
-// DroppedWrites returns the confirmed writes that an upgrade has dropped. Only callers who see all scopes get any.
-func (c *Client) DroppedWrites() ([]api.DroppedWrite, error) {
+// UpgradeNotes returns the first notes about jobs whose meaning a conversion could not keep, and the number of the others.
+func (c *Client) UpgradeNotes() (first []*orrerypb.UpgradeNote, more int, err error) {
 	response, err := c.read(&orrerypb.Request{
-		Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{Dropped: true}},
+		Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{UpgradeNotes: true}},
 	})
-	all := []api.DroppedWrite{}
-	for _, w := range response.GetDropped() {
-		all = append(all, api.FromDroppedWrite(w))
-	}
-	return all, err
+	return response.GetUpgradeNotes(), int(response.GetMoreUpgradeNotes()), err
 }

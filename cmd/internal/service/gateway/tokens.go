@@ -6,7 +6,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/internal/access"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -72,14 +71,8 @@ func tokenRequest(w *orrerypb.WriteToken) *orrerypb.Request {
 // CreateToken stores a token, and returns it as it is stored.
 func (c *Client) CreateToken(token *orrerypb.TokenRecord) (api.Token, error) {
 	if token.GetForgetAfterNs() != 0 {
-		if err := c.checkWorkerLives("forget_after"); err != nil {
-			return api.Token{}, err
-		}
 	}
 	if token.GetWorker() {
-		if err := c.checkWorkers(); err != nil {
-			return api.Token{}, err
-		}
 	}
 	w, err := c.write(change{
 		action: store.ActionCreateToken, target: api.TokenName(token),
@@ -103,12 +96,8 @@ func (c *Client) CreateLogin(hash []byte, who Caller, until time.Time) error {
 	}}})
 }
 
-// EndLogins ends the logins of a person whom the member has authenticated, and refused. It does nothing until all
-// servers are upgraded.
+// EndLogins ends the logins of a person whom the member has authenticated, and refused.
 func (c *Client) EndLogins(who Caller) error {
-	if s, err := c.AsMember().Settings(); err != nil || !s.Has(feature.People) {
-		return err
-	}
 	return c.commitFor(who, &orrerypb.WriteToken{Change: &orrerypb.WriteToken_EndLogins{EndLogins: true}})
 }
 

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -16,7 +14,7 @@ import (
 
 // Workers returns the remote workers that have not been removed, of all scopes: the one with a name or, for "", all.
 func (c *Client) Workers(name string) ([]*orrerypb.WorkerRecord, error) {
-	response, err := c.AsMember().readIfKnown(&orrerypb.Request{
+	response, err := c.AsMember().read(&orrerypb.Request{
 		Body: &orrerypb.Request_ListWorkers{ListWorkers: &orrerypb.ListWorkersRequest{Name: name}},
 	})
 	return slices.DeleteFunc(slices.Clone(response.GetWorkers()), func(w *orrerypb.WorkerRecord) bool {
@@ -63,23 +61,8 @@ func (c *Client) RemoveWorker(w *orrerypb.WorkerRecord) error {
 	return nil
 }
 
-// checkWorkerLives fails with Conflict while a server may run a release that keeps no absences or drains.
-func (c *Client) checkWorkerLives(what string) error {
-	knows := func(s Settings) bool { return s.Has(feature.WorkerLives) }
-	s, err := c.Settings()
-	if err == nil && !knows(s) && !knows(c.awaitSettings(knows)) {
-		return check.Errorf(check.Conflict,
-			"%s needs this release on all servers: upgrade them first; orrery member list shows their versions", what)
-	}
-	return err
-}
-
-// DrainWorker records whether a remote worker gets new work. It need not be connected. The error has code Conflict
-// until all servers are upgraded.
+// DrainWorker records whether a remote worker gets new work. It need not be connected.
 func (c *Client) DrainWorker(name string, drained bool) error {
-	if err := c.checkWorkerLives("draining a worker that is away"); err != nil {
-		return err
-	}
 	action := store.ActionUndrainMember
 	if drained {
 		action = store.ActionDrainMember
@@ -89,9 +72,6 @@ func (c *Client) DrainWorker(name string, drained bool) error {
 
 // ExpectAbsence records how long a remote worker may be away at a time before that is a problem. 0: not at all.
 func (c *Client) ExpectAbsence(name string, upTo time.Duration) error {
-	if err := c.checkWorkerLives("an expected absence"); err != nil {
-		return err
-	}
 	set := &orrerypb.ChangeWorker{Name: name, AwayUpToNs: new(int64(upTo))}
 	return c.changeWorker(placement.ActionExpectAbsence, set)
 }

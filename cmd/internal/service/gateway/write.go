@@ -21,7 +21,7 @@ var errKeyReused = check.Errorf(check.Conflict, "Idempotency-Key: already used f
 // Written is the result of a write. After an error, Answer is the state's refusal, or nil.
 type Written struct {
 	*orrerypb.Answer
-	Job *orrerypb.JobView // after the write; nil: it is gone, or the answer is an earlier try's or an older release's
+	Job *orrerypb.JobView // after the write; nil: it is gone, or the answer is an earlier try's
 }
 
 // Part returns a client for one of several writes of a request. Each needs its own name, which starts with a slash.
@@ -69,9 +69,6 @@ func (c *Client) write(ch change) (w Written, err error) {
 
 func (c *Client) submit(ch change) (w Written, err error) {
 	if err := c.sign(ch.body); err != nil {
-		return w, err
-	}
-	if err := c.checkSupported(ch.body); err != nil {
 		return w, err
 	}
 	action := LoggedAction(ch.action)

@@ -12,7 +12,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -40,14 +39,11 @@ func (p *Planner) Apply(c *gateway.Client, t Text, o ListOptions) (iter.Seq[api.
 
 func (l *List) apply() (iter.Seq[api.Change], error) {
 	c, settings := l.client, l.catalog.Settings
-	if !settings.Supports(l.features) {
-		settings = c.Await(l.features)
-	}
 	jobs, memo, err := l.asEntry()
 	if err != nil {
 		return nil, err
 	}
-	if atomic := jobs.fits() && l.named == nil; !atomic && settings.Has(feature.Lists) {
+	if atomic := jobs.fits() && l.named == nil; !atomic {
 		// Otherwise the state recognizes a retry.
 		if first := c.StoredMemo(); first != nil {
 			return retried(l.jobs, first), nil

@@ -40,21 +40,9 @@ func (l *List) decode(j *listedJob) change {
 			version: current.version,
 		}
 	}
-	read := l.read(j)
+	read := j.source.Read()
 	job, _ := read.Job.ToDomain(l.catalog.Config) // validated by addJob
 	return l.compare(read, job)
-}
-
-// read decodes one job of the list, and adds the keys that the job inherits from its stored version.
-func (l *List) read(j *listedJob) *definition.Definition {
-	read := j.source.Read()
-	_ = l.complete(&read.Job) // cannot fail: addJob has already read and cached the stored versions
-	return read
-}
-
-func (l *List) complete(j *api.Job) error {
-	w := writer{client: l.client, catalog: l.catalog, members: l.members}
-	return w.complete(j, l.existing[j.Name].stored(l.client))
 }
 
 func (l *List) decodeAll(some []*listedJob) (all []change) {
@@ -85,7 +73,7 @@ func (l *List) describe(j *listedJob) api.Change {
 		l.existing[j.name].addUndone(&shown, "")
 		return shown
 	}
-	read, cfg := l.read(j), l.catalog.Config
+	read, cfg := j.source.Read(), l.catalog.Config
 	def, warnings, err := l.validate(&read.Job)
 	if err != nil { // the cluster has changed since addJob accepted the job
 		def, _ = read.Job.ToDomain(cfg)
@@ -100,11 +88,7 @@ func (l *List) describe(j *listedJob) api.Change {
 		leftBehind = slices.Concat(triggerWarnings(stored, ch.job), l.chainWarnings(stored, ch.job),
 			skipWarnings(l.catalog, l.existing[def.Name].view, ch.job, l.now),
 			lostDateWarnings(l.catalog, l.existing[def.Name].view, ch.job, l.now))
-		if read.Job.MayNeedCaution() {
-			shown.Cautions = append(read.Job.Cautions(stored, def, cfg), movedDates(view, def, cfg, l.now)...)
-		}
-		shown.Cautions = slices.Concat(shown.Cautions, historyCautions(view, def), l.repeats.cautions[def.Name])
-		ch.job.Former = job.Replacing(ch.job, stored, cfg, l.now) // as the leader will
+		shown.Cautions = slices.Concat(historyCautions(view, def), l.repeats.cautions[def.Name])
 	}
 	shown.Warnings = slices.Concat(shown.Cautions, leftBehind, l.renamedWarning(def.Name),
 		textWarnings(read), warnings, ch.warnings, useWarnings(l.catalog, def),

@@ -10,7 +10,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/job"
-	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -48,7 +47,6 @@ func compare(v *orrerypb.JobView, j job.Job, cfg job.ClusterConfig, secrets bool
 		api.KeepEmptyConcurrency(&ch.job)
 	}
 	desired := ch.job
-	desired.Former = current.Former // the leader maintains former_rules, so a difference is not an edit
 	if !secrets {
 		hide, redacted := job.Job.Redacted, desired.CheckShown() != nil
 		if redacted { // it was read without secrets
@@ -60,15 +58,10 @@ func compare(v *orrerypb.JobView, j job.Job, cfg job.ClusterConfig, secrets bool
 		}
 		current, desired = hide(current), shown
 	}
-	if !v.GetRecord().GetLegacyKnown() && reflect.DeepEqual(current.Params, api.WithoutOrder(current.Params)) {
-		// An earlier release kept no order, so its unchanged files stay unchanged.
-		desired.Params = api.WithoutOrder(desired.Params)
-	}
 	ch.fields = api.Differing(api.WithExplicitDefaults(current, cfg), api.WithExplicitDefaults(desired, cfg))
 	ch.action = api.ActionUpdate
 	if len(ch.fields) == 0 {
 		ch.action = api.ActionNone
-		ch.job.Former = current.Former
 		return ch
 	}
 	show := job.Job.ForReaders
@@ -81,11 +74,8 @@ func compare(v *orrerypb.JobView, j job.Job, cfg job.ClusterConfig, secrets bool
 		before.History, after.History = api.CountOrDefault(current.History), api.CountOrDefault(desired.History)
 	}
 	for _, name := range ch.fields {
-		value := api.FieldChange{Field: name, Before: detached(before.Field(name)), After: detached(after.Field(name))}
-		if name == "rules" && after.Rules == 0 {
-			value.After = int(schedule.OrCurrent(j.Rules))
-		}
-		ch.values = append(ch.values, value)
+		ch.values = append(ch.values,
+			api.FieldChange{Field: name, Before: detached(before.Field(name)), After: detached(after.Field(name))})
 	}
 	ch.keys = keyChanges(current, desired, show)
 	return ch
@@ -121,10 +111,7 @@ type existingJob struct {
 	uid, version uint64
 	createdNs    int64
 	nextNs       int64 // its first undecided due time
-	legacyKnown  bool  // as in its record
-	legacy       bool  // the job's definition has legacy: true
 	job          []byte
-	withFormer   *orrerypb.JobView // the job with its former versions; nil until they are needed
 
 	open, bookings int32             // its executions that have not ended, and its bookings that wait
 	undone         int32             // its pieces of undone work
@@ -162,8 +149,6 @@ func newExistingJob(v *orrerypb.JobView) *existingJob {
 	for _, former := range state.GetFormerNames() {
 		e.formerNames = append(e.formerNames, former.GetName())
 	}
-	e.legacyKnown = v.GetRecord().GetLegacyKnown()
-	e.legacy = job.GetLegacy()
 	e.job, _ = proto.Marshal(job) // it was decoded from the same format
 	return e
 }
@@ -177,6 +162,6 @@ func (e *existingJob) view() *orrerypb.JobView {
 	_ = proto.Unmarshal(e.job, job) // encoded by newExistingJob
 	return &orrerypb.JobView{
 		State:  &orrerypb.JobState{Name: e.name, Version: e.version, NextNs: e.nextNs},
-		Record: &orrerypb.JobRecord{Job: job, CreatedNs: e.createdNs, LegacyKnown: e.legacyKnown},
+		Record: &orrerypb.JobRecord{Job: job, CreatedNs: e.createdNs},
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -15,7 +16,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/job"
-	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -25,7 +25,7 @@ type Job struct {
 	job.Job
 	tally  *orrerypb.Tally
 	source definition.Source
-	stored *storedJob
+	stored func() *orrerypb.JobView
 }
 
 // ReadJob decodes and validates a job, and warns the caller of what is probably unintended. name is its name unless the
@@ -39,12 +39,7 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 	j.source, j.tally = read.Source, importedTally(&read.Job)
 	var warnings []string
 	members := rosterOf(c)
-	w := writer{client: c, catalog: k, members: members}
-	stored := peekJob(c, read.Job.Name)
-	j.stored = stored
-	if err := w.complete(&read.Job, stored); err != nil {
-		return j, err
-	}
+	j.stored = peekJob(c, read.Job.Name)
 	j.Job, warnings, err = validateJob(c, members, &read.Job, k.Config)
 	if err != nil {
 		current := c.Catalog
@@ -71,10 +66,12 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 	if err := assignOwnScope(c, &j.Job, k); err != nil {
 		return j, err
 	}
-	c.Warn(j.Name, read.RespellAll(cautions(stored, &read.Job, j.Job, k.Config))...)
-	c.Warn(j.Name, historyCautions(stored.view(), j.Job)...)
-	c.Warn(j.Name, skipWarnings(k, stored.view, j.Job, time.Now())...)
-	c.Warn(j.Name, lostDateWarnings(k, stored.view, j.Job, time.Now())...)
+	if j.Triggers != nil && j.stored() != nil {
+		c.Warn(j.Name, read.RespellAll(triggerWarnings(gateway.DefinitionOf(j.stored()), j.Job))...)
+	}
+	c.Warn(j.Name, historyCautions(j.stored(), j.Job)...)
+	c.Warn(j.Name, skipWarnings(k, j.stored, j.Job, time.Now())...)
+	c.Warn(j.Name, lostDateWarnings(k, j.stored, j.Job, time.Now())...)
 	c.Warn(j.Name, fitWarnings(members, k, j.Job)...)
 	c.Warn(j.Name, slices.Concat(scopeWarnings(members, k, j.Job), workerWarnings(members, k, j.Job))...)
 	c.Warn(j.Name, p.opts.Withheld.Check(c.Context(), k, members.alive).Warnings(c, j.Job)...)
@@ -86,7 +83,7 @@ func (p *Planner) decodeJob(c *gateway.Client, k gateway.Catalog, t Text, name s
 	if err != nil {
 		return nil, parseError(err)
 	}
-	read, unknown, err := decodeOne(c, k, t, name)
+	read, unknown, err := definition.DecodeJob(t.Bytes, t.YAML)
 	done()
 	if err != nil {
 		return nil, parseError(err)
@@ -112,28 +109,23 @@ func (j Job) Put(
 		CheckVersion: version,
 		RunOnCreate:  run,
 		Tally:        j.tally,
-		KnowsRules:   !c.IsOld(), // for an old client, the leader adds the newer keys from the latest version
-
-		KnowsVersion9: !c.DropsVersion9Keys(),
 	}
-	switch features := gateway.FeaturesOf(j.Job, j.tally); {
+	switch {
 	case invalid != nil && j.Name == "":
 		return gateway.Written{}, invalid
 	case invalid != nil:
 		return c.Unless(invalid).PutJob(put)
-	case !k.Supports(features):
-		c.Await(features)
 	}
 	r := newRepeats(c, k)
 	r.onlyWarn = c.MayBeOfDkron() // it expects every due time to run, and cannot end a pause
-	if err := r.addEdit(j.stored.view(), j.Job, k.Config); err != nil {
+	if err := r.addEdit(j.stored(), j.Job, k.Config); err != nil {
 		return c.Unless(err).PutJob(put)
 	}
 	defer r.skip()
 	done, err := c.PutJob(put)
 	if err == nil {
 		c.Warn(j.Name, r.cautions[j.Name]...)
-		if gateway.DefinitionOf(j.stored.view()).Approval.Required && !j.Approval.Required {
+		if gateway.DefinitionOf(j.stored()).Approval.Required && !j.Approval.Required {
 			c.Warn(j.Name, "approval: is removed, so executions now start without one; to restore it, write the job with that key")
 		}
 	}
@@ -154,21 +146,6 @@ func (j Job) RunUpdated(c *gateway.Client, put gateway.Written) (gateway.Written
 		return put, nil
 	}
 	return ran, err
-}
-
-// cautions returns the cautions about replacing the stored job, if there is one, with j.
-func cautions(replaced *storedJob, j *api.Job, def job.Job, cfg job.ClusterConfig) []string {
-	if !j.MayNeedCaution() && def.Triggers == nil {
-		return nil
-	}
-	view := replaced.view()
-	if view == nil {
-		return nil
-	}
-	stored := gateway.DefinitionOf(view)
-	return slices.Concat(
-		j.Cautions(stored, def, cfg), movedDates(view, def, cfg, time.Now()), triggerWarnings(stored, def),
-	)
 }
 
 // historyCautions returns a caution if a job keeps fewer executions than the stored one, which is nil for a new job.
@@ -228,13 +205,9 @@ func Versions(c *gateway.Client, name string) ([]api.Version, error) {
 	}
 	c.ReportIndex()
 	records := append([]*orrerypb.JobRecord{view.GetRecord()}, view.GetFormer()...)
-	if c.IsOld() {
-		c.Warn(name, unrestorable(records)...)
-	}
 	versions := make([]api.Version, len(records))
 	for i, record := range records {
 		job := wire.ToJob(record.GetJob())
-		job.Former = schedule.FormerRules{} // former_rules is the leader's bookkeeping, not part of a user's edit
 		if !c.SeesSecrets(job.Scope()) {
 			job = job.ForReaders()
 		}
@@ -243,7 +216,6 @@ func Versions(c *gateway.Client, name string) ([]api.Version, error) {
 			Written: wire.Time(record.GetUpdatedNs()),
 			By:      record.GetAuthor().GetWho(),
 			Job:     api.FromDomain(job),
-			Rules:   cmp.Or(record.GetJob().GetRules(), record.GetRules()),
 		}
 		versions[i].Job.ID = versions[0].Job.ID
 		if i > 0 { // it repeats the name
@@ -253,11 +225,26 @@ func Versions(c *gateway.Client, name string) ([]api.Version, error) {
 	}
 	for i := range versions { // otherwise restoring one from before a rename would create another job
 		versions[i].Job.Name = versions[0].Job.Name
-		if versions[0].Job.Rules != 0 && versions[i].Rules == uint32(schedule.CurrentRules) {
-			// Or it would keep those of the job.
-			versions[i].Job.Rules = int(schedule.CurrentRules)
-		}
 		versions[i].Definition = versions[i].Job.AsWritten().Values()
 	}
 	return versions, nil
+}
+
+// peekJob returns a function that reads the stored job of a name on its first call, since most writes do not need it.
+// That returns nil if there is none, or if the read fails.
+func peekJob(c *gateway.Client, name string) func() *orrerypb.JobView {
+	return sync.OnceValue(func() *orrerypb.JobView {
+		view, _ := c.PeekJob(name)
+		return view
+	})
+}
+
+// readFailure returns err if it leaves open whether a definition exists, as during an election. Otherwise it returns
+// nil, and the caller may treat the definition as missing.
+func readFailure(err error) error {
+	switch check.CodeOf(err) {
+	case check.NotFound, check.Invalid, check.Forbidden: // the write reports a bad name or missing rights
+		return nil
+	}
+	return err
 }

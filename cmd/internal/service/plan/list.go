@@ -45,9 +45,8 @@ type List struct {
 	scope    string // of the list
 	applies  bool   // it is written, not only planned or rehearsed
 
-	named    []NamedChange    // written first
-	jobs     []*listedJob     // in the order of their changes
-	features gateway.Features // of the first job that the state cannot store yet; zero: there is none
+	named []NamedChange // written first
+	jobs  []*listedJob  // in the order of their changes
 
 	repeats   *repeats
 	renamedTo map[string]string // the existing job that had the name of a new one
@@ -134,7 +133,7 @@ func (p *Planner) decodeList(l *List, t Text, scope string) (api.Declaration, er
 		decode = definition.DecodeYAMLJobs
 	}
 	declared, unknown, err := decode(t.Bytes, func(read *definition.Definition) error {
-		return l.add(t.ignoreStrays(l.client, l.catalog, read, ""))
+		return l.add(read)
 	})
 	done()
 	l.client.Warn("", ignored(unknown)...)
@@ -190,10 +189,6 @@ func (l *List) add(read *definition.Definition) error {
 }
 
 func (l *List) addJob(read *definition.Definition, position int) error {
-	l.readErr = l.complete(&read.Job)
-	if l.readErr != nil {
-		return l.readErr
-	}
 	job, _, err := l.validate(&read.Job)
 	switch {
 	case err != nil && l.acceptsRedacted(&read.Job):
@@ -216,9 +211,6 @@ func (l *List) addJob(read *definition.Definition, position int) error {
 		l.waits = l.waits || j.waits > 0 || job.FinishBy != ""
 		if len(job.SecretNames()) > 0 {
 			l.withSecrets = append(l.withSecrets, j)
-		}
-		if features := gateway.FeaturesOf(job, importedTally(&read.Job)); !l.catalog.Supports(features) {
-			l.features = cmp.Or(l.features, features)
 		}
 	}
 	return l.checkErrorLimit()

@@ -27,7 +27,6 @@ func lostDateWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, j job.
 		return nil
 	}
 	former, before, err := k.Schedule(view)
-	j.Former = job.Replacing(j, former, k.Config, now)
 	if err != nil || former.Disabled || view.GetState().GetDisabled() || (!j.Disabled && former.SameSchedule(j)) {
 		return nil
 	}

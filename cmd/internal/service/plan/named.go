@@ -89,7 +89,6 @@ func (p *Planner) validateNamed(
 	for _, read := range all {
 		kind := read.Named.Kind()
 		name := read.Name()
-		inheritHolds(c, k, read.Named)
 		problems := read.Problems(cfg)
 		if isStoredCalendar(k, *read.Named) {
 			problems = nil
@@ -206,4 +205,15 @@ func (p *Planner) compareNamed(
 		return slices.Index(api.NamedKinds, x.Kind) - slices.Index(api.NamedKinds, y.Kind)
 	})
 	return changes, nil
+}
+
+// isStoredCalendar reports whether n equals the stored calendar of the same name, apart from its scope. An unchanged
+// calendar stays valid, even if today's validation would refuse one of its dates.
+func isStoredCalendar(k gateway.Catalog, n api.Named) bool {
+	stored := k.Record(api.KindCalendar, n.Calendar).GetNamed()
+	if stored == nil {
+		return false
+	}
+	n.Scope = stored.GetScope()
+	return api.FromNamed(stored).ChangesTo(n) == nil
 }

@@ -51,10 +51,6 @@ func New(o Options) *Planner {
 type Text struct {
 	Bytes []byte
 	YAML  bool // otherwise JSON
-
-	// Strict makes an unsuitable value such as "env: production" an error. Otherwise,
-	// [definition.Definition.IgnoreStrays] drops the key with a warning.
-	Strict bool
 }
 
 // Parsing YAML takes a hundred times the memory of the text.

@@ -50,10 +50,10 @@ func repeatsOfRename(c *gateway.Client, from, to string) (*repeats, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, stored := newRepeats(c, k), peekJob(c, from)
-	renamed := gateway.DefinitionOf(stored.view())
+	stored, err := c.PeekJob(from)
+	r, renamed := newRepeats(c, k), gateway.DefinitionOf(stored)
 	renamed.Name = to
-	return r, cmp.Or(stored.err, r.addEdit(stored.view(), renamed, k.Config))
+	return r, cmp.Or(readFailure(err), r.addEdit(stored, renamed, k.Config))
 }
 
 // renameWarnings lists what follows from the new name of a job, outside the cluster or in its due times.

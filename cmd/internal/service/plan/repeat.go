@@ -90,7 +90,6 @@ func (r *repeats) examine(stored *orrerypb.JobView, edited job.Job, cfg job.Clus
 	if err != nil || edited.Elsewhere() {
 		return
 	}
-	edited.Former = job.Replacing(edited, former, cfg, r.now)
 	created := wire.Time(stored.GetRecord().GetCreatedNs())
 	spec := edited.ScheduleSpec(cfg, created)
 	after, err := schedule.Parse(spec)

@@ -31,8 +31,7 @@ type Report interface {
 // version if nothing changes. One job's failure does not affect the others. The error is that of the file, unless the
 // request has ended; then no job was written, although some may have been reported.
 func Restore(c *gateway.Client, k gateway.Catalog, file Text, report Report) error {
-	w := writer{client: c, members: rosterOf(c), catalog: k}
-	r := restorer{writer: w, report: report, strict: file.Strict}
+	r := restorer{client: c, catalog: k, members: rosterOf(c), report: report}
 	_, r.readErr = c.LatestSettings()
 	if r.readErr == nil {
 		r.existing, r.readErr = existingJobs(c)
@@ -46,14 +45,14 @@ func Restore(c *gateway.Client, k gateway.Catalog, file Text, report Report) err
 
 // restorer is the state of a restore.
 type restorer struct {
-	writer
-	report Report
-	strict bool // refuse unsuitable values instead of ignoring them; see [Text.Strict]
+	client  *gateway.Client
+	catalog gateway.Catalog
+	members roster
+	report  Report
 
 	existing map[string]*existingJob
-	readErr  error // why reading the stored jobs failed; nothing is written then, since jobs inherit from them
+	readErr  error // why reading the stored jobs failed; nothing is written then
 	wanted   jobSet[json.RawMessage]
-	tallies  bool // some job has counters
 }
 
 // add checks one job of the file.
@@ -76,7 +75,6 @@ func (r *restorer) add(i int, element json.RawMessage) error {
 	if twice {
 		r.report.Failed(ch.name, errors.New("the file contains this job twice: the later one is used"))
 	}
-	r.tallies = r.tallies || ch.tally != nil
 	return nil
 }
 
@@ -85,7 +83,7 @@ func (r *restorer) decode(element json.RawMessage) (change, error) {
 	if err := definition.CheckSize(element); err != nil {
 		return change{}, err
 	}
-	read, unknown, err := decodeOne(r.client, r.catalog, Text{Bytes: element, Strict: r.strict}, "")
+	read, unknown, err := definition.DecodeJob(element, false)
 	if err == nil {
 		err = cmp.Or(read.Errors...)
 	}
@@ -95,14 +93,6 @@ func (r *restorer) decode(element json.RawMessage) (change, error) {
 		return change{name: named.Name}, err
 	}
 	j := read.Job
-	// The built-in kubernetes executor would refuse this job, so assume that the job is for a plugin of that name. The
-	// plugin may be installed after the restore.
-	if mayMeanPlugin(&j) && !suitsPods(&j) {
-		j.Rules = rulesOfPlugin(r.catalog)
-	}
-	if err := r.complete(&j, r.existing[j.Name].stored(r.client)); err != nil {
-		return change{name: j.Name}, err
-	}
 	job, notes, err := validateImported(r.client, r.members, &j, r.catalog.Config)
 	if err != nil {
 		return change{name: j.Name}, err
@@ -134,11 +124,9 @@ func validateImported(
 	return job, []string{"no member offers executor " + job.Executor + ": the job will wait for one"}, err
 }
 
-// write writes all jobs that differ from the current ones. Without a leader it gives up early. Counters are dropped,
-// with a warning, if the state cannot store them: while a server is down or runs an older release.
+// write writes all jobs that differ from the current ones. Without a leader it gives up early.
 func (r *restorer) write() {
-	c, features := r.client, gateway.Features{Tally: r.tallies}
-	dropTallies := r.tallies && !c.Await(features).Supports(features)
+	c := r.client
 	all := inOrder(r.wanted.byName)
 	r.wanted.byName = nil
 	unavailable := r.readErr
@@ -148,11 +136,6 @@ func (r *restorer) write() {
 			if err != nil {
 				r.report.Failed(j.name, err)
 				continue
-			}
-			if dropTallies && ch.tally != nil {
-				ch.tally = nil
-				ch.warnings = append(ch.warnings,
-					"counters dropped: they require all servers to be up and on this release")
 			}
 			ch.refusal = unavailable
 			changes = append(changes, ch)

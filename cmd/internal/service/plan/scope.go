@@ -116,8 +116,7 @@ func scopeWarnings(r roster, k gateway.Catalog, j job.Job) (all []string) {
 	return all
 }
 
-// checkScope rejects contradictory parameters. Pruning a scope has its own parameter because older servers,
-// which ignore scopes, would apply prune to all jobs.
+// checkScope rejects contradictory parameters.
 func checkScope(d api.Declaration) error {
 	switch {
 	case d.Prune && d.Scope != "":

@@ -9,7 +9,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/pause"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
@@ -28,11 +27,10 @@ func skipWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, j job.Job,
 	if view == nil {
 		return nil
 	}
-	former, before, err := k.Schedule(view)
+	_, before, err := k.Schedule(view)
 	if err != nil {
 		return nil
 	}
-	j.Former = job.Replacing(j, former, k.Config, now)
 	after, err := schedule.Parse(j.ScheduleSpec(k.Config, wire.Time(view.GetRecord().GetCreatedNs())))
 	if err != nil {
 		return nil
@@ -44,14 +42,11 @@ func skipWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, j job.Job,
 			continue
 		}
 		fate := "no longer exists, and no other due time is skipped instead; check orrery job next " + j.Name
-		if !end.to.Equal(end.from) && k.Has(feature.MovedSkips) {
+		if !end.to.Equal(end.from) {
 			fate = fmt.Sprintf("moves to %s, and stays skipped; orrery resume %s undoes that",
 				end.to.In(after.Zone()).Format(dueLayout), skip.Name)
 		}
 		warnings = append(warnings, "schedule: the skipped due time "+end.from.In(before.Zone()).Format(dueLayout)+" "+fate)
-	}
-	if !k.Has(feature.MovedSkips) {
-		first, last = skip.From, pause.LastSkipped(skip)
 	}
 	was, is := countDue(before, skip.From, pause.LastSkipped(skip), now), countDue(after, first, last, now)
 	if is > was {

@@ -31,7 +31,7 @@ type roster struct {
 }
 
 func rosterOf(c *gateway.Client) roster {
-	members := c.MembersWithFeatures()
+	members := c.MembersAsLeaderSees()
 	alive := gateway.CandidatesOf(members)
 	return roster{
 		alive:        alive,
@@ -105,8 +105,6 @@ func checkInCluster(
 	}
 	if why := shortfall(members, def, cfg); why != "" {
 		warnings = append(warnings, "waits: "+why)
-	} else {
-		warnings = append(warnings, explain.UpgradeWarnings(def.Placement(cfg), members.alive)...)
 	}
 	warnings = append(warnings, missingSecrets(c, def)...)
 	return def, append(warnings, j.Warnings(def, cfg, time.Now())...), nil

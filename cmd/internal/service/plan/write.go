@@ -8,7 +8,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -66,10 +65,6 @@ func (ch change) write(c *gateway.Client) (gateway.Written, error) {
 		Job:          wire.FromJob(ch.job),
 		CheckVersion: ch.version,
 		Tally:        ch.tally,
-		// Unless the write is tied to a version, the job may have changed since this member read it. The leader must
-		// then fill in the keys that an old client drops.
-		KnowsRules:    ch.version != 0 || !c.IsOld(),
-		KnowsVersion9: ch.version != 0 || !c.DropsVersion9Keys(),
 	})
 }
 
@@ -85,11 +80,9 @@ func (e *entry) add(ch change) {
 	one := &orrerypb.WriteJobsRequest{}
 	if ch.writes() {
 		one.Puts = append(one.Puts, &orrerypb.PutJobRequest{
-			Job:           wire.FromJob(ch.job),
-			CheckVersion:  cmp.Or(ch.version, wire.NoJob),
-			Tally:         ch.tally,
-			KnowsRules:    true,
-			KnowsVersion9: true,
+			Job:          wire.FromJob(ch.job),
+			CheckVersion: cmp.Or(ch.version, wire.NoJob),
+			Tally:        ch.tally,
 		})
 	} else {
 		one.Deletes = append(one.Deletes, &orrerypb.JobRequest{Name: ch.name, CheckVersion: ch.version})
@@ -111,8 +104,8 @@ func (e *entry) fits() bool { return e.size <= gateway.MaxJobsBytes }
 func (e *entry) write(
 	c *gateway.Client, s gateway.Settings, memo []byte, oneByOne func() error,
 ) (first []byte, err error) {
-	if !e.fits() || !s.Has(feature.Lists) {
-		if err := oneByOne(); err != nil || !s.Has(feature.Lists) {
+	if !e.fits() {
+		if err := oneByOne(); err != nil {
 			return memo, err
 		}
 	}

@@ -169,7 +169,7 @@ func TestAZeroOfAJobIsAChangeIfItIsStored(t *testing.T) {
 	for _, c := range zeroCases(t, api.KindJob) {
 		with, without := must(c.with.Job.ToDomain(noSettings)), must(c.without.Job.ToDomain(noSettings))
 		for verb, edit := range map[string][2]job.Job{"adding": {without, with}, "removing": {with, without}} {
-			view := &orrerypb.JobView{Record: &orrerypb.JobRecord{Job: wire.FromJob(edit[0]), LegacyKnown: true}}
+			view := &orrerypb.JobView{Record: &orrerypb.JobRecord{Job: wire.FromJob(edit[0])}}
 			plan := compare(view, edit[1], noSettings, true)
 			if plan.writes() != c.isStored() {
 				t.Errorf("%s %s: the action is %s", verb, c, plan.action)

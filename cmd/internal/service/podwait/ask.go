@@ -9,7 +9,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -34,7 +33,7 @@ type Claim struct {
 
 // Offers reports whether a member offers the executor kubernetes, or did when it was last heard.
 func Offers(m api.Member) bool {
-	return slices.Contains(m.Executors, option.ExecutorKubernetes) && !job.HasKubernetesPlugin(m.Executors)
+	return slices.Contains(m.Executors, option.ExecutorKubernetes)
 }
 
 // Ask asks members for their [Entries], and returns them in the order of the members. silent has those without a valid

@@ -13,7 +13,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/placement"
-	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -58,18 +57,17 @@ func (m *member) boot() {
 		m.processes = make(map[execution.Fence]*process)
 	}
 	boot := actors.ExecutorBoot{
-		Slots:        m.Slots,
-		Executors:    m.Executors,
-		Server:       m.Server,
-		ApplyVersion: store.Version,
-		Tags:         m.Tags,
-		RunAs:        m.world.day.runAs(m.Member),
-		Resources:    m.resources(),
+		Slots:     m.Slots,
+		Executors: m.Executors,
+		Server:    m.Server,
+		Tags:      m.Tags,
+		RunAs:     m.world.day.runAs(m.Member),
+		Resources: m.resources(),
 	}
 	for _, p := range m.processes {
 		boot.Processes = append(boot.Processes, actors.ProcessFound{Run: p.run, Ended: p.ended})
 	}
-	m.spawn(actors.ExecutorName, func(env actors.Env) actors.Actor { return actors.NewExecutor(env, nil, m, boot) })
+	m.spawn(actors.ExecutorName, func(env actors.Env) actors.Actor { return actors.NewExecutor(env, m, boot) })
 }
 
 // resources returns what a member has besides slots.
@@ -118,7 +116,7 @@ func (m *member) Start(order actors.StartProcess) {
 	took := result.Finished.Sub(result.Started)
 	p := &process{run: order.Run, started: w.clock(), leased: order.Leased}
 	job := w.jobs[job.UID(order.Run.GetUid())]
-	p.parts = cmp.Or(int(job.Uses[placement.ResourceSlots])*slotParts, partsOf(order.Run.GetExecutor(), job.Rules))
+	p.parts = cmp.Or(int(job.Uses[placement.ResourceSlots])*slotParts, partsOf(order.Run.GetExecutor()))
 	p.stop = w.after(took, func() { m.end(fence, result) })
 	m.processes[fence] = p
 	m.world.stats.busy(m, p.parts)
@@ -167,8 +165,8 @@ func (m *member) Forget(fence execution.Fence) { delete(m.processes, fence) }
 // Slots as the Dispatcher counts them: a process takes a whole one, an HTTP call or a pod a small part.
 const slotParts = job.ProcessCost
 
-func partsOf(executor string, rules schedule.Rules) int {
-	switch job.ExecutorUnder(executor, rules) {
+func partsOf(executor string) int {
+	switch executor {
 	case option.ExecutorHTTP:
 		return job.CallCost
 	case option.ExecutorKubernetes:

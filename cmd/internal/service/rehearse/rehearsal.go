@@ -243,16 +243,9 @@ func (w *world) define(first time.Time) error {
 		config.HeartbeatEvery = rareHeartbeat
 		config.LostAfter = 10 * rareHeartbeat
 	}
-	if w.day.SharesUsers { // as only upgraded clusters do
-		w.apply(&orrerypb.Command{
-			Body: &orrerypb.Command_RaiseVersion{
-				RaiseVersion: &orrerypb.RaiseVersion{Version: store.FormerVersions[0]},
-			},
-		})
+	if w.day.SharesUsers {
+		w.state.ShareUsers()
 	}
-	w.apply(&orrerypb.Command{
-		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
-	})
 	w.configure(config)
 	if err := w.defineNamed(); err != nil {
 		return err
@@ -482,7 +475,7 @@ func (r Rehearsal) PutAll(jobs []job.Job) Rehearsal {
 		return depths[a.Name] - depths[b.Name]
 	}) {
 		if i, ok := index[job.Name]; ok {
-			r.Jobs[i].Job = replacing(job, r.Jobs[i].Job)
+			r.Jobs[i].Job = job
 		} else {
 			r.Jobs = append(r.Jobs, Job{Job: job})
 		}
@@ -538,15 +531,4 @@ func offsetChanges(from, to time.Time) bool {
 	_, before := from.Zone()
 	_, after := to.Zone()
 	return before != after
-}
-
-// replacing returns a job from a file as it would be after replacing the stored job: with the inherited Legacy, Rules
-// and Former fields, which preserve the semantics of earlier releases.
-func replacing(j, stored job.Job) job.Job {
-	j.Legacy = j.Legacy || job.InheritsLegacy(j, stored)
-	j.Rules = job.InheritedRules(j, slices.Values([]job.Job{stored}), 0)
-	if j.Rules == stored.Rules {
-		j.Former = stored.Former
-	}
-	return j
 }

@@ -104,7 +104,7 @@ func (l *loads) due(j *Job) (*scheduledJob, error) {
 		Job:     j,
 		load:    l.of(j),
 		minutes: max(1, int((j.longest()+time.Minute-1)/time.Minute)),
-		parts:   float64(partsOf(j.Executor, j.Rules)) / slotParts,
+		parts:   float64(partsOf(j.Executor)) / slotParts,
 	}
 	for at := schedule.Next(l.start); !at.IsZero() && at.Before(l.day.To); at = schedule.Next(at) {
 		p.starts = append(p.starts, l.minute(at))

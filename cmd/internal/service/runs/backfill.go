@@ -12,7 +12,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
@@ -104,10 +103,6 @@ func planBackfill(c *gateway.Client, b api.Backfill, confirmed bool) (plan backf
 	k, err := c.LatestCatalog()
 	switch {
 	case err != nil:
-	case !k.Has(feature.Holds) && (b.Failed || b.StopOnFailure || b.Dates != nil): // an older leader would ignore them
-		err = gateway.ErrOlderRelease
-	case !k.Has(feature.Work) && b.Missing != nil: // an older leader would run whole dates
-		err = gateway.ErrOlderRelease
 	case b.Failed:
 		plan.broken, err = chooseFailedDates(c, b, request, confirmed)
 	default:
@@ -157,7 +152,7 @@ func planBackfill(c *gateway.Client, b api.Backfill, confirmed bool) (plan backf
 	case err != nil:
 	case b.Missing != nil:
 		err = limitToMissing(c, plan.command)
-	case !b.Failed && k.Has(feature.Work):
+	case !b.Failed:
 		err = leaveOutWaiting(c, plan.command, definitions)
 	}
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/internal/work"
@@ -72,18 +71,17 @@ func (fix correction) withoutSettled(
 }
 
 // needsSeparateRetries reports whether a repair of x in the backfill would lose a value that was corrected for some
-// items: their corrections differ, or the state is too old to keep them.
+// items, because their corrections differ.
 func (fix correction) needsSeparateRetries(c *gateway.Client, x *orrerypb.ExecutionRecord) bool {
 	if x.Repairs == 0 {
 		return false
 	}
-	whole, errRead := c.PeekExecution(x.Id)
-	k, errCatalog := c.RecentCatalog()
-	if errRead != nil || errCatalog != nil {
+	whole, err := c.PeekExecution(x.Id)
+	if err != nil {
 		return true
 	}
-	own, err := correctionsOf(c, whole, nil, fix.values)
-	return err != nil || (own != nil && !k.Has(feature.Work))
+	_, err = correctionsOf(c, whole, nil, fix.values)
+	return err != nil
 }
 
 // ask is [Wish.askOfRetry] for x. It also refuses if the new values are those of another failure, such as another

@@ -11,7 +11,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
@@ -25,7 +24,6 @@ import (
 type obstacle string
 
 const (
-	notUpgraded obstacle = "some servers run an older release"
 	newValues   obstacle = "you passed a parameter that the failed job does not have"
 	otherValues obstacle = "the parameter values differ from those of the latest backfill, " +
 		"which counts as a correction only with --yes"
@@ -52,10 +50,7 @@ func chooseRepairs(
 	if err != nil {
 		return nil, err
 	}
-	general, err := obstacleToAll(c, b, former)
-	if err != nil {
-		return nil, err
-	}
+	general := obstacleToAll(b, former)
 	past, err := readPastDates(c, former.GetId(), parts, request.Dates)
 	if err != nil {
 		return nil, err
@@ -148,20 +143,12 @@ func partsFrom(
 }
 
 // obstacleToAll returns why a request cannot repair any date of the former backfill, or "".
-func obstacleToAll(c *gateway.Client, b api.Backfill, former *orrerypb.BackfillRecord) (obstacle, error) {
+func obstacleToAll(b api.Backfill, former *orrerypb.BackfillRecord) obstacle {
 	isNew := func(name string) bool { return !slices.Contains(former.GetRequest().GetNames(), name) }
-	k, err := c.LatestCatalog()
-	switch {
-	case err != nil:
-		return "", err
-	case !k.Has(feature.ItemRows):
-		return notUpgraded, nil
-	case len(b.Params) > 0 && !k.Has(feature.Work):
-		return notUpgraded, nil
-	case slices.ContainsFunc(b.Jobs, isNew):
-		return newJobs, nil
+	if slices.ContainsFunc(b.Jobs, isNew) {
+		return newJobs
 	}
-	return "", nil
+	return ""
 }
 
 // readPastDates reads the history of some dates, in those parts of a backfill that the caller sees.

@@ -7,7 +7,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -119,12 +118,6 @@ func needsRepair(x *orrerypb.ExecutionRecord) bool {
 }
 
 func repair(c *gateway.Client, r *orrerypb.Repair) (parts []api.Execution, done gateway.Written, err error) {
-	if r.Redo || len(r.Later) > 0 { // an older leader would ignore both
-		k, err := c.LatestCatalog()
-		if err != nil || !k.Has(feature.Redo) {
-			return nil, gateway.Written{}, cmp.Or[error](err, gateway.ErrOlderRelease)
-		}
-	}
 	if done, err = c.Repair(r); err != nil {
 		return nil, gateway.Written{}, err
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -22,9 +21,8 @@ import (
 // readArchived adds to the repair r the archive's record of its execution, and returns that record. The result is nil
 // if the archive has none that r could use, which the leader then reports as a missing execution.
 func readArchived(c *gateway.Client, r *orrerypb.Repair) (*orrerypb.ExecutionRecord, error) {
-	settings, err := c.Settings()
-	if err != nil || r.Redo || len(r.Items) > 0 || !settings.Has(feature.ArchivedRepairs) {
-		return nil, err
+	if r.Redo || len(r.Items) > 0 {
+		return nil, nil
 	}
 	x, err := c.Execution(execution.ID(r.Execution))
 	if check.CodeOf(err) == check.NotFound {

@@ -82,7 +82,7 @@ func checkMembers(c *gateway.Client, view *orrerypb.JobView, names []string) err
 }
 
 // checkHasList refuses a strict request for a run that would fail because only a parent has its list. That failure
-// would hide the one that the caller wants to repair. Other requests get a warning, as release 1.1.0 accepts them.
+// would hide the one that the caller wants to repair. Other requests get a warning.
 func checkHasList(c *gateway.Client, view *orrerypb.JobView, r Request) error {
 	if len(r.Items) > 0 || !takesListFromParent(view) {
 		return nil

@@ -174,10 +174,10 @@ func (q Query) listOf(h gateway.History, kept keptPage) api.ExecutionList {
 }
 
 // Select returns the parts of an execution that the query selects, whatever its job, Limit and Before. The store only
-// narrows the candidates: one of an older release ignores some filters. Secret values are masked first, so no search
+// narrows the candidates. Secret values are masked first, so no search
 // reveals one.
 func (q Query) Select(r *orrerypb.ExecutionRecord) []api.Execution {
-	if r.Values == nil { // an older server sends only those that were given
+	if r.Values == nil { // a record from the archive may have only those that were given
 		r.Values = store.ShowValues(wire.ToGiven(r.GetGiven()).List())
 	}
 	if len(q.Reasons) > 0 && !slices.Contains(q.Reasons, r.GetReason()) {

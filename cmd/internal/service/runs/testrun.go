@@ -12,7 +12,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -71,36 +70,28 @@ func NewTest(c *gateway.Client, k gateway.Catalog, j job.Job, values map[string]
 	shared := maps.Clone(j.Uses)
 	maps.DeleteFunc(shared, func(name string, _ int64) bool { _, ofCluster := k.Capacities[name]; return !ofCluster })
 	holds := len(shared) > 0
-	if holds && !k.Has(feature.TestHolds) {
-		return nil, check.Errorf(check.Conflict, "job %q uses %s, which a test run cannot hold until all servers are upgraded: save the job and run it, or remove uses.%[2]s for the test",
-			j.Name, slices.Min(slices.Collect(maps.Keys(shared))))
-	}
 	j.Uses = nil // a test holds nothing of its member
 	where := j.Placement(k.Config)
 	where.Confinement = k.Confine(&j)
-	if holds {
-		where.Needs |= placement.TestsWithHolding
-	}
 	return &Test{
 		job:       j,
 		placement: where,
 		shared:    shared,
 		lostAfter: k.Config.WithDefaults().LostAfter,
-		Attempt: wire.TranslateLegacy(&orrerypb.RunAttempt{
+		Attempt: &orrerypb.RunAttempt{
 			Job:            j.Name,
 			Cause:          uint32(execution.CauseManual),
 			Date:           int32(j.DateAt(k.Config, time.Now())),
 			Executor:       j.Executor,
-			ExecutorConfig: j.AttemptOptions(),
+			ExecutorConfig: j.ExecutorConfig,
 			Secrets:        secrets,
 			Params:         params,
-			Legacy:         j.Legacy,
 			SlashParams:    job.SlashParams(j),
 			TimeoutNs:      int64(min(cmp.Or(j.Timeout, maxTestTime), maxTestTime)),
 			KillGraceNs:    int64(j.KillGrace),
 			Exclusive:      holds,
 			Restartable:    holds, // the member's lease ends it
-		}),
+		},
 	}, nil
 }
 
@@ -204,9 +195,6 @@ func sealedSecrets(c *gateway.Client, j job.Job, scope *access.Scope) (map[strin
 		case secret.GetAdmin() && !c.Caller().IsAdmin():
 			return nil, check.Invalidf("secret %q is reserved for jobs written by admins: %s",
 				secret.GetName(), c.Caller().Describe())
-		}
-		if err := gateway.CheckSealed(secret); err != nil {
-			return nil, err
 		}
 		sealed[secret.GetName()] = secret.GetSealed()
 	}

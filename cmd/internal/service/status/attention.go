@@ -91,7 +91,7 @@ func (r *Reporter) Attention(c *gateway.Client, job string) ([]api.Attention, er
 }
 
 // AttentionOfPage is [Reporter.Attention] for at least one and at most [MaxPage] jobs, at a cost that depends only on
-// them and their chains. Unknown names are ignored. A leader of an older release answers for all jobs.
+// them and their chains. Unknown names are ignored.
 func (r *Reporter) AttentionOfPage(c *gateway.Client, jobs []string) ([]api.Attention, error) {
 	return r.attention(c, focus{page: jobs})
 }

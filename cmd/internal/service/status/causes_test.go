@@ -50,7 +50,7 @@ func inCluster(t *testing.T, test func(*cluster)) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c := &cluster{t: t, server: memserver.Start(t, state, store.Version, nil), listing: 24 * time.Hour}
+		c := &cluster{t: t, server: memserver.Start(t, state, nil), listing: 24 * time.Hour}
 		c.status = map[string]int{"a": api.MemberAlive, "db1": api.MemberAlive}
 		c.failOver()
 		test(c)

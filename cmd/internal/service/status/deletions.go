@@ -8,7 +8,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -26,12 +25,8 @@ type Abandoner interface {
 	GiveUp(member string)
 }
 
-// RecordDeletion has later leaders give up a deleted member. During an upgrade it does nothing.
+// RecordDeletion has later leaders give up a deleted member.
 func RecordDeletion(c *gateway.Client, member string) error {
-	settings, err := c.Settings()
-	if err != nil || !settings.Has(feature.Sightings) {
-		return err
-	}
 	deletion := &orrerypb.Sighting{Id: deletionPrefix + member, SinceNs: wire.Nanos(time.Now())}
 	return c.RecordSightings([]*orrerypb.Sighting{deletion}, nil)
 }

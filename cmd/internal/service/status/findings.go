@@ -50,20 +50,21 @@ var (
 	rebuilt      = declare(topic{name: "rebuilt"})
 	drill        = declare(topic{name: "drill", worst: true})
 
-	silentMember  = declare(topic{name: "member"})
-	absentWorker  = declare(topic{name: "worker", kind: api.KindWorker})
-	copiedKey     = declare(topic{name: "copied-key", kind: api.KindWorker, more: "more workers have a copied key"})
-	foreignServer = declare(topic{name: "foreign"})
-	oldServer     = declare(topic{name: "too-old"})
-	memberTrouble = declare(topic{name: "trouble"})
-	leavingMember = declare(topic{name: "leaving"})
-	drainedMember = declare(topic{name: "drained"})
-	nonVoter      = declare(topic{name: "non-voter"})
-	laggingServer = declare(topic{name: "behind"})
-	brokenLink    = declare(topic{name: "links"})
-	shortOfMemory = declare(topic{name: "memory"})
-	wrongClock    = declare(topic{name: "clock"})
-	wrongClocks   = declare(topic{name: "clocks"})
+	silentMember   = declare(topic{name: "member"})
+	absentWorker   = declare(topic{name: "worker", kind: api.KindWorker})
+	copiedKey      = declare(topic{name: "copied-key", kind: api.KindWorker, more: "more workers have a copied key"})
+	foreignServer  = declare(topic{name: "foreign"})
+	oldServer      = declare(topic{name: "too-old"})
+	outdatedMember = declare(topic{name: "outdated", more: "more members run an earlier release"})
+	memberTrouble  = declare(topic{name: "trouble"})
+	leavingMember  = declare(topic{name: "leaving"})
+	drainedMember  = declare(topic{name: "drained"})
+	nonVoter       = declare(topic{name: "non-voter"})
+	laggingServer  = declare(topic{name: "behind"})
+	brokenLink     = declare(topic{name: "links"})
+	shortOfMemory  = declare(topic{name: "memory"})
+	wrongClock     = declare(topic{name: "clock"})
+	wrongClocks    = declare(topic{name: "clocks"})
 
 	failingArchive   = declare(topic{name: "archive"})
 	undecidedArchive = declare(topic{name: "archive-off"})
@@ -85,9 +86,11 @@ var (
 		name: "scope", kind: api.KindScope, more: "more scopes have no member or lack a secret",
 	})
 
-	droppedWrite = declare(topic{name: "dropped"})
-	orphanedRun  = declare(topic{name: "orphan", kind: api.KindJob})
-	bothSides    = declare(topic{name: "both-sides", kind: api.KindJob, more: "more jobs may be running twice, " +
+	upgradedJob = declare(topic{
+		name: strings.TrimSuffix(attention.UpgradeProblem, ":"), kind: api.KindJob, more: "more jobs were changed by the upgrade",
+	})
+	orphanedRun = declare(topic{name: "orphan", kind: api.KindJob})
+	bothSides   = declare(topic{name: "both-sides", kind: api.KindJob, more: "more jobs may be running twice, " +
 		"in the cluster and elsewhere"})
 	earlyJob      = declare(topic{name: "early", kind: api.KindJob})
 	uncountedJobs = declare(topic{name: "uncounted", kind: api.KindJob})
@@ -274,8 +277,8 @@ func (r *Reporter) AcknowledgeProblem(c *gateway.Client, id string, request api.
 		return f, err
 	}
 	known, err := c.KnownProblems()
-	if p := known[id]; p != nil && c.Sees(p.GetAcknowledgement().GetScope()) {
-		f.Acknowledged = fromAcknowledgement(p.GetAcknowledgement())
+	if a := known[id].GetAcknowledgement(); a != nil && c.Sees(a.Scope) {
+		f.Acknowledged = fromAcknowledgement(a)
 	}
 	return f, err
 }

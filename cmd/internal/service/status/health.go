@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -82,9 +81,6 @@ func (r *Reporter) livenessOf(ctx context.Context, member string) (api.Health, e
 		return withTrouble(h, api.TroubleCertificate, member,
 			"the current one has expired, so other members reject it"), err
 	}
-	if h.Trouble == "" {
-		h.Trouble = troubleOfOlderRelease(h.Reason)
-	}
 	return h, err
 }
 
@@ -98,39 +94,18 @@ func cannotWrite(h api.Health) bool {
 	return (h.Trouble == api.TroubleDisk && !h.TempOnly) || h.Trouble == api.TroubleLog
 }
 
-// Releases up to 1.1.0 have no field Trouble. They write these phrases into the reason, and look for them in that of
-// other members, so the phrases must not change.
-const (
-	unwritablePhrase    = " cannot write to its disk: "
-	outOfMajorityPhrase = "; it does not count for the majority"
-	certificatePhrase   = " needs a new certificate: "
-)
-
 // withTrouble returns h with a trouble of a member, and with the reason that describes it.
 func withTrouble(h api.Health, trouble, member, cause string) api.Health {
 	h.Trouble = trouble
 	switch trouble {
 	case api.TroubleDisk:
-		h.Reason = member + unwritablePhrase + cause
+		h.Reason = member + " cannot write to its disk: " + cause
 	case api.TroubleLog:
-		h.Reason = member + unwritablePhrase + cause + outOfMajorityPhrase
+		h.Reason = member + " cannot write to its disk: " + cause + "; it does not count for the majority"
 	case api.TroubleStarts:
 		h.Reason = member + " " + cause
 	case api.TroubleCertificate:
-		h.Reason = member + certificatePhrase + cause
+		h.Reason = member + " needs a new certificate: " + cause
 	}
 	return h
-}
-
-// troubleOfOlderRelease is the inverse of [withTrouble]. It returns "" for any other reason.
-func troubleOfOlderRelease(reason string) string {
-	switch unwritable := strings.Contains(reason, unwritablePhrase); {
-	case unwritable && strings.HasSuffix(reason, outOfMajorityPhrase):
-		return api.TroubleLog
-	case unwritable:
-		return api.TroubleDisk
-	case strings.Contains(reason, certificatePhrase):
-		return api.TroubleCertificate
-	}
-	return ""
 }

@@ -27,25 +27,6 @@ func troubleOfPeer(t *testing.T, answer api.Health) string {
 	return h.Trouble
 }
 
-// The reasons are those that releases up to 1.1.0 write and read.
-func TestOlderReleasesShareTroublesByTheirReasons(t *testing.T) {
-	for trouble, reason := range map[string]string{
-		api.TroubleDisk:        "s1 cannot write to its disk: why",
-		api.TroubleLog:         "s1 cannot write to its disk: why; it does not count for the majority",
-		api.TroubleCertificate: "s1 needs a new certificate: why",
-	} {
-		if got := withTrouble(api.Health{}, trouble, "s1", "why"); got.Reason != reason || got.Trouble != trouble {
-			t.Errorf("%s is written as %+v, want the reason %q", trouble, got, reason)
-		}
-		if got := troubleOfPeer(t, api.Health{Reason: reason}); got != trouble {
-			t.Errorf("%q is read as %q, want %q", reason, got, trouble)
-		}
-	}
-	if got := troubleOfPeer(t, api.Health{Reason: "no leader"}); got != "" {
-		t.Errorf("another reason is read as %q", got)
-	}
-}
-
 func TestTheFieldDecidesATrouble(t *testing.T) {
 	answer := api.Health{Trouble: api.TroubleLog, Reason: "s1 needs a new certificate: why"}
 	if got := troubleOfPeer(t, answer); got != api.TroubleLog {

@@ -144,7 +144,7 @@ func incidentsOf(s api.Status, v survey, fateOf func(string, time.Time) string) 
 // Otherwise its new success would make the concern look like one that no further run cures.
 func isCuredSince(k *concern, job *orrerypb.JobState) bool {
 	isOfRun := k.Undone != nil && (k.Kind == attention.Failed || k.Kind == attention.Missed)
-	return isOfRun && job.GetUndoneKnown() && job.GetUndone() == 0 && job.GetLastSuccessNs() > k.AtNs
+	return isOfRun && job.GetUndone() == 0 && job.GetLastSuccessNs() > k.AtNs
 }
 
 // foreignLeads returns [incident.Entry.Behind] for the concerns that are folded into one of another scope. Their own team

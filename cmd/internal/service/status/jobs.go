@@ -1,7 +1,6 @@
 package status
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -37,15 +36,6 @@ func (r *Reporter) addNext(c *gateway.Client, s *api.Status) error {
 	return r.addOverdue(c, s, next, k)
 }
 
-// firstWithStatus is [gateway.Client.FirstJobs] for a status that no job has in an older release.
-func firstWithStatus(c *gateway.Client, r *orrerypb.ListJobsRequest) ([]*orrerypb.JobView, int, error) {
-	jobs, total, err := c.FirstJobs(maxItems, r)
-	if errors.Is(err, gateway.ErrOlderRelease) {
-		err = nil
-	}
-	return jobs, total, err
-}
-
 // addOpen adds the number of open executions.
 func addOpen(c *gateway.Client, s *api.Status) (err error) {
 	_, s.Open, err = c.FirstExecutions(&orrerypb.ListExecutionsRequest{Open: true, Ascending: true, Limit: 1})
@@ -54,7 +44,7 @@ func addOpen(c *gateway.Client, s *api.Status) (err error) {
 
 // addOrphans adds the executions that may still run on a machine whose name another one has taken.
 func addOrphans(c *gateway.Client, s *api.Status) error {
-	count, err := c.CountIfKnown(time.Now())
+	count, err := c.Count(time.Now())
 	all := count.GetOrphaned()
 	for _, id := range first(all) {
 		x, err := c.PeekExecution(id)
@@ -76,7 +66,7 @@ func addOrphans(c *gateway.Client, s *api.Status) error {
 
 // addBothSides reports jobs that were moved to the cluster and still get pings.
 func addBothSides(c *gateway.Client, s *api.Status) error {
-	count, err := c.CountIfKnown(time.Now())
+	count, err := c.Count(time.Now())
 	for _, job := range count.GetBothSides() {
 		view, _ := c.PeekJob(job) // the job may be gone
 		bothSides.report(s, subject{name: job, scope: view.GetState().GetScope()},
@@ -89,7 +79,7 @@ func addBothSides(c *gateway.Client, s *api.Status) error {
 // addEarly adds the jobs that ran early because the cluster's time was ahead. That is a problem while it
 // keeps a job from running at a due time, and a warning for a day afterwards.
 func addEarly(c *gateway.Client, s *api.Status) error {
-	early, total, err := firstWithStatus(c, &orrerypb.ListJobsRequest{Status: "early", Brief: true})
+	early, total, err := c.FirstJobs(maxItems, &orrerypb.ListJobsRequest{Status: "early", Brief: true})
 	now, ahead := time.Now(), false
 	report := func(problem bool, about subject, text string) {
 		if problem {
@@ -112,26 +102,6 @@ func addEarly(c *gateway.Client, s *api.Status) error {
 	if more := total - len(early); more > 0 {
 		report(ahead, subject{}, fmt.Sprintf("%d more jobs ran early: see orrery job list --status early, "+
 			"or repeat all with orrery job rerun-early --all", more))
-	}
-	return err
-}
-
-// addDropped reports the jobs whose writes an upgrade has dropped.
-func addDropped(c *gateway.Client, s *api.Status) error {
-	all, err := c.DroppedWrites()
-	for _, d := range first(all) {
-		repair := "to restore it, run orrery job dropped " + d.Job + " | orrery job apply -f -"
-		if d.Deleted {
-			repair = "run orrery job delete " + d.Job
-		} else if d.Definition == nil {
-			repair = "write it again"
-		}
-		droppedWrite.report(s, subject{name: d.Job},
-			"job %s %s, because an upgrade to release f67f7f8 dropped a write: %s", d.Job, d.Effect(), repair)
-	}
-	if len(all) > 0 {
-		droppedWrite.report(s, subject{}, "jobs with a change that was lost in an upgrade: %d; see orrery job dropped, "+
-			"or accept the jobs as they are with orrery job dropped --dismiss", len(all))
 	}
 	return err
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/attention"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -45,7 +44,6 @@ type FailedLister interface {
 type memory struct {
 	known    map[string]*orrerypb.KnownProblem // by id
 	restored time.Time                         // of the latest restore; zero: none
-	writable bool                              // the state's version has sightings
 }
 
 // recall reads the memory.
@@ -55,7 +53,7 @@ func recall(c *gateway.Client) (memory, error) {
 		return memory{}, err
 	}
 	known, err := c.KnownProblems()
-	return memory{known, wire.Time(settings.Restored.GetAtNs()), settings.Has(feature.Sightings)}, err
+	return memory{known, wire.Time(settings.Restored.GetAtNs())}, err
 }
 
 // sighting returns that of a problem, or nil. One that a snapshot has brought is about another time or cluster.
@@ -157,9 +155,6 @@ func (r *Reporter) addRecordedLinks(s *api.Status, m memory) {
 
 // recordProblems makes the sightings in the state equal to the findings and the survey of a check.
 func (r *Reporter) recordProblems(c *gateway.Client, v survey, findings []api.Finding) (err error) {
-	if !v.memory.writable {
-		return nil
-	}
 	present := slices.Concat(v.sightingsOf(findings), v.sightingsOfJobs())
 	var changed []*orrerypb.Sighting
 	isPresent := map[string]bool{}

@@ -42,7 +42,6 @@ func (r *Reporter) Overview(c *gateway.Client) (api.Overview, error) {
 			reportLeaderError(&o.Status, leader, err)
 			r.settle(shared, &o.Status)
 		}
-		r.completeOlder(shared, &o.Status, true)
 		o.AllProblems = o.CountProblems()
 		o.AllEntries = o.CountEntries()
 		o.Well = len(o.Problems) == 0

@@ -10,7 +10,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/access"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -22,14 +21,7 @@ func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
 	if err != nil {
 		return err
 	}
-	var older, open, shared, ending []string
-	reports := r.member.Standing().Reports
-	for _, m := range gateway.WithoutRemote(c.Candidates()) {
-		if reports[m.Member].NoParams && len(k.ScopeNames()) > 0 {
-			older = append(older, fmt.Sprintf("member %s runs a release that does not support scopes, "+
-				"so it runs no job of a scope, and may show such jobs to any of its API clients: upgrade it", m.Member))
-		}
-	}
+	var open, shared, ending []string
 	users, members := map[string]*access.Scope{}, c.Candidates()
 	for _, name := range k.ScopeNames() {
 		scope := k.Scope(name)
@@ -58,11 +50,11 @@ func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
 			users[user] = cmp.Or(users[user], scope)
 		}
 	}
-	if len(c.Caller().Rights.Where(access.RoleAdmin)) > 0 && k.Has(feature.Scopes) {
+	if len(c.Caller().Rights.Where(access.RoleAdmin)) > 0 {
 		tokens, _ := c.Tokens() // the other parts report a failure
 		ending = endingTokens(tokens, time.Now())
 	}
-	for _, all := range [][]string{older, open, k.PipelineWarnings(), shared, ambiguousRoles(c, k), ending} {
+	for _, all := range [][]string{open, k.PipelineWarnings(), shared, ambiguousRoles(c, k), ending} {
 		s.Warnings = append(s.Warnings, first(all)...)
 	}
 	return nil
@@ -77,7 +69,7 @@ func mayShareMembers(a, b *access.Scope) bool {
 func ambiguousRoles(c *gateway.Client, k gateway.Catalog) (warnings []string) {
 	for _, name := range append([]string{access.AllScopes}, k.ScopeNames()...) {
 		entries := store.AmbiguousEntries(k.Record(api.KindScope, name))
-		if len(entries) > 0 && c.Caller().Rights.May(access.RoleAdmin, name) && k.Has(feature.People) {
+		if len(entries) > 0 && c.Caller().Rights.May(access.RoleAdmin, name) {
 			warnings = append(warnings, fmt.Sprintf("scope %s gives a role to %[2]s, and so also to any group of "+
 				"that name: write user:%[2]s or group:%[2]s",
 				name, entries[0]))

@@ -50,8 +50,7 @@ const Silent = math.MaxUint64
 type Peers interface {
 	podwait.Peers
 
-	// Status, Overview and Attention ask on behalf of a caller. The error is [ErrNotServed] if the member has
-	// no such report.
+	// Status, Overview and Attention ask on behalf of a caller.
 	Status(c *gateway.Client, member string) (api.Status, error)
 	Overview(c *gateway.Client, member string) (api.Overview, error)
 	Attention(c *gateway.Client, member, job string, page []string) ([]api.Attention, error)
@@ -60,15 +59,12 @@ type Peers interface {
 	// for its age.
 	Liveness(ctx context.Context, member string) (api.Health, error)
 
-	// Reach returns a member's [Reporter.Reach], or nil if the member does not answer or runs an older release.
+	// Reach returns a member's [Reporter.Reach], or nil if the member does not answer.
 	Reach(ctx context.Context, member string) Reach
 }
 
-// Errors of [Peers].
-var (
-	ErrNotServed = errors.New("it runs an older release")
-	ErrExpired   = errors.New("its certificate has expired")
-)
+// ErrExpired is an error of [Peers].
+var ErrExpired = errors.New("its certificate has expired")
 
 // Reporter makes the reports of one member. It is safe for concurrent use.
 type Reporter struct {
@@ -104,7 +100,6 @@ func (r *Reporter) Status(c *gateway.Client) (s api.Status) {
 		reportLeaderError(&s, leader, err)
 		r.settle(c, &s)
 	}
-	r.completeOlder(c, &s, false)
 	s.AllProblems = s.CountProblems()
 	s.AllEntries = s.CountEntries()
 	s.Well = len(s.Problems) == 0
@@ -119,9 +114,9 @@ func (r *Reporter) leaderFor(c *gateway.Client) string {
 	return ""
 }
 
-// reportLeaderError reports that the leader did not return its status, unless that is expected or already reported.
+// reportLeaderError reports that the leader did not return its status, unless that is already reported.
 func reportLeaderError(s *api.Status, leader string, err error) {
-	if err != nil && !errors.Is(err, ErrNotServed) && !slices.Contains(s.Failed, leader) {
+	if err != nil && !slices.Contains(s.Failed, leader) {
 		silentLeader.report(s, subject{name: leader},
 			"leader %s did not report its status to %s: %v", leader, s.Member, err)
 	}
@@ -185,7 +180,7 @@ func (r *Reporter) collect(c *gateway.Client, complaints <-chan []complaint, mor
 	checkSnapshot(&s, standing, c.Sees(access.AllScopes))
 	checks := []inspection{
 		func(*gateway.Client, *api.Status) error { return unread }, // or else the monitor would end absences
-		addCatalog, addRestore, addDropped, addUnreadable, addResources, addFills, r.addOutbox, r.addNext,
+		addCatalog, addRestore, addUpgradeNotes, addOutdatedMembers, addUnreadable, addResources, addFills, r.addOutbox, r.addNext,
 		addOpen, addOrphans, addEarly, addBothSides, r.addScopes, addDisplaced, r.addReceivers,
 	}
 	for _, add := range append(checks, more...) {

@@ -61,30 +61,6 @@ func (r *Reporter) addAttention(forOverview bool) inspection {
 	}
 }
 
-// completeOlder adds what this member knows about attention to the status of a leader whose release has no such list.
-func (r *Reporter) completeOlder(c *gateway.Client, s *api.Status, forOverview bool) {
-	if s.Attention != nil {
-		return
-	}
-	own := api.Status{Attention: []api.Attention{}}
-	if !s.JobsUnknown {
-		_ = r.addAttention(forOverview)(c, &own) // without it, the leader's problems stand alone
-		word(&own)
-	}
-	s.Attention = own.Attention
-	s.AllAttention = own.AllAttention
-	s.AttentionKinds = own.AttentionKinds
-	s.OtherProblems = slices.DeleteFunc(slices.Clone(s.Problems), func(problem string) bool {
-		return slices.ContainsFunc(own.Attention, func(a api.Attention) bool {
-			return slices.Contains(strings.Fields(problem), a.Job)
-		})
-	})
-	if len(s.Problems) == 0 {
-		s.Problems = append(s.Problems, own.Problems...)
-		s.ProblemKinds = append(s.ProblemKinds, own.ProblemKinds...)
-	}
-}
-
 // firstOfEachKind returns the concerns of at most limit jobs for each kind, and of as many acknowledged ones. Each cause
 // has room for twice as many jobs of any kind, until five causes are full. Of one job and kind it returns the first
 // few, and the first of these counts the others.

@@ -15,7 +15,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
@@ -180,7 +179,7 @@ func (s *survey) fromArchive(cure api.Cure, k *concern, j job.Job) api.Cure {
 	}
 	settings, _ := s.c.Settings() // without them, the given cure holds
 	completeSince := settings.Archive.GetCompleteSinceNs()
-	if settings.Archive.GetLocation() == nil || !settings.Has(feature.ArchivedRepairs) || work.AtNs < completeSince {
+	if settings.Archive.GetLocation() == nil || work.AtNs < completeSince {
 		return cure
 	}
 	advice := "retry it from the archive, which runs only what has not succeeded"

@@ -28,7 +28,7 @@ const (
 	askTimeout = time.Second
 )
 
-// Ask returns the sorted names that another member withholds; none if it does not answer, as older releases do not.
+// Ask returns the sorted names that another member withholds; none if it does not answer.
 type Ask func(ctx context.Context, member string) []string
 
 // Names knows which variables each member withholds. It is safe for concurrent use.

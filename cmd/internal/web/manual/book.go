@@ -5,7 +5,6 @@
 package manual
 
 import (
-	"cmp"
 	"fmt"
 	"io/fs"
 	"path"
@@ -16,14 +15,6 @@ import (
 
 // Contents is the name of the page that lists the others: each of its sections is a group of links.
 const Contents = "README"
-
-// moved has the pages that a release has served under another name, and where their text is now.
-var moved = map[string]string{
-	"archive-storage":  "archive-reference",
-	"pipelines":        "ci",
-	"queue":            "waiting-reference",
-	"worker-lifetimes": "remote-workers",
-}
 
 // Book is a parsed manual. It is immutable.
 type Book struct {
@@ -104,9 +95,6 @@ func pageFiles(files fs.FS) []string {
 // nameOf returns the name of the page in a file. It has no folder, so that an address outlasts a move.
 func nameOf(file string) string { return strings.TrimSuffix(path.Base(file), ".md") }
 
-// currentName returns the name of a page, given its present or a former one.
-func currentName(name string) string { return cmp.Or(moved[name], name) }
-
 // comment matches the marks that generators and tests leave in the pages.
 var comment = regexp.MustCompile(`(?m)^<!--.*-->\n`)
 
@@ -114,7 +102,7 @@ var comment = regexp.MustCompile(`(?m)^<!--.*-->\n`)
 // .md, as in the pages' own links.
 func (b *Book) Text(address string) (text string, found bool) {
 	name, anchor, _ := strings.Cut(address, "#")
-	p := b.pages[currentName(nameOf(name))]
+	p := b.pages[nameOf(name)]
 	if p == nil || strings.Contains(name, " ") { // a question may end like a path
 		return "", false
 	}

@@ -92,20 +92,6 @@ func TestTheLinksOfTheWebInterfaceResolve_golden(t *testing.T) {
 	}
 }
 
-// testdata/released.txt has the names of the pages that releases have served.
-func TestReleasedAddressesKeepWorking_golden(t *testing.T) {
-	names, err := os.ReadFile("testdata/released.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	site, book := manual.Site(docs.Files, "1.2.3"), open(t, docs.Files)
-	for name := range strings.FieldsSeq(string(names)) {
-		if _, found := book.Text(name); !found || !resolves(site, name) {
-			t.Errorf("the page %s is gone: add it to moved", name)
-		}
-	}
-}
-
 func TestQuestionsFindTheirAnswers_golden(t *testing.T) {
 	text, err := os.ReadFile("testdata/questions.txt")
 	if err != nil {

@@ -65,7 +65,7 @@ func (s *site) addFiles(folder fs.FS, pattern string) {
 
 func (s *site) find(name, query string) *web.File {
 	query = shortened(strings.TrimSpace(query))
-	file := s.files[cmp.Or(currentName(strings.TrimSuffix(name, ".md")), Contents)]
+	file := s.files[cmp.Or(strings.TrimSuffix(name, ".md"), Contents)]
 	switch {
 	case name == "search.json":
 		return web.NewFile(name, must(json.Marshal(s.book.Search(query, hitsShown))))

@@ -37,22 +37,6 @@ const anything = {
   cluster: true
 };
 
-/**
- * pollEvery is how often everything is reloaded, in milliseconds, while the leader runs an older release without
- * digests.
- */
-const pollEvery = 3000;
-
-/** @type {number | undefined} */
-let later;
-
-function pollSoon() {
-  later ??= setTimeout(() => {
-    later = undefined;
-    if (source) publish(anything);
-  }, pollEvery);
-}
-
 function open() {
   if (source || !allowed || document.hidden || !subscribers.size) return;
   source = new EventSource(address("v1/events", { digest: true }));
@@ -61,7 +45,6 @@ function open() {
     publish(anything); // the stream replays nothing
   });
   source.addEventListener("digest", (event) => publish(JSON.parse(event.data)));
-  source.addEventListener("event", pollSoon);
   source.addEventListener("error", () => {
     if (source?.readyState !== EventSource.CLOSED) return; // else the browser tries again by itself
     close();

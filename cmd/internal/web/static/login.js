@@ -14,7 +14,7 @@ const here = /^(localhost|127\.|\[::1\])/;
  */
 export async function providerButton(trouble, more) {
   /** @type {import("../api").Provider} */
-  const { name, url, refused } = await get("v1/login").catch(() => ({})); // an older release has no such route
+  const { name, url, refused } = await get("v1/login").catch(() => ({})); // a token works without it
   /** @param {string} [text] */
   const report = (text) => {
     show(trouble, text);

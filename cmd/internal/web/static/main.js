@@ -35,8 +35,6 @@ const routes = /** @type {[string, string, () => Promise<Module>][]} */ ([
   ["resources/:resource/edit", "cluster", () => import("./pages/edit.js")],
   ["scopes", "access", () => import("./pages/scopes.js")],
   ["scopes/new", "access", () => import("./pages/edit.js")],
-  ["teams", "access", () => import("./pages/scopes.js")], // this and the next: for bookmarks of release 1.1.0
-  ["teams/new", "access", () => import("./pages/edit.js")],
   ["scopes/:scope/edit", "access", () => import("./pages/edit.js")],
   ["secrets", "access", () => import("./pages/secrets.js")],
   ["tokens", "access", () => import("./pages/tokens.js")],

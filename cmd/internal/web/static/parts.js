@@ -130,7 +130,6 @@ export function reasonText({reason, waits_for, exit_code, progress, failure, blo
 
 /**
  * sentencesOf returns the sentences of an explanation, with instants in the display zone and links to executions.
- * That of an older release is one plain text.
  * @param {import("../api").Why} why
  * @param {boolean} [brief] leaves out what goes without saying
  * @returns {Child[]}

@@ -43,7 +43,7 @@ export async function askToRun(name, again) {
   const [job, { command, running }, { former, item }, attention] = await Promise.all([
     get(jobPath(name)), get(jobPath(name), { fields: "command,running" }),
     typeof again === "string" ? repeated(again) : {},
-    get("v1/attention", { job: name }).catch(() => []), // an older release does not know it
+    get("v1/attention", { job: name }).catch(() => []), // the dialog is useful without it
   ]);
   const stopped = attention.find((a) => a.cure.action === "retry" && a.cure.job === name && a.joins);
   const after = job.dependent_jobs ?? [];

@@ -71,8 +71,7 @@ export async function identify() {
   try {
     const { data: session, headers } = await request("GET", "v1/session");
     me.demo = headers.has("X-Orrery-Demo");
-    Object.assign(
-      me, nobody, { roles: [{ scope: "*", role: session.scope }] }, session); // an older release names no roles
+    Object.assign(me, nobody, session);
   } catch (error) {
     if (!(error instanceof Problem) || error.status !== 401) throw error;
     Object.assign(me, nobody, { tokens: true });

@@ -48,7 +48,7 @@ func ReloadCommand() *cobra.Command {
 			conn, err := dialAgent(cmd.Context(), filepath.Join(dir, reloadSocket), patience)
 			switch {
 			case err != nil && pid > 0:
-				// The agent may run an older release without the socket, or use another data directory.
+				// The agent may use another data directory.
 				fmt.Fprintf(
 					cmd.ErrOrStderr(), "warning: %v; sending SIGHUP instead: see the agent's log for the result\n",
 					err,

@@ -24,7 +24,6 @@ import (
 // Environment variables set by the sandbox.
 const (
 	knobsVariable = "ORRERY_SIMULATION_KNOBS" // rules to break on purpose, comma-separated
-	applyVariable = "ORRERY_SIMULATION_APPLY" // the newest state version to support; 0 or empty: all
 
 	snapshotsVariable = "ORRERY_SIMULATION_SNAPSHOTS" // log entries between snapshots; 0 or empty: the default
 )
@@ -33,11 +32,7 @@ const (
 // the agent to stop.
 func adaptToPlatform(ctx context.Context, o *agent.Options) (context.Context, error) {
 	s := &simulation{knobs: knobs(os.Getenv(knobsVariable))}
-	version, err := parseVariable(applyVariable, 32)
-	if err != nil {
-		return nil, err
-	}
-	s.version = uint32(version)
+	var err error
 	s.every, err = parseVariable(snapshotsVariable, 64)
 	if err != nil {
 		return nil, err
@@ -64,7 +59,7 @@ func adaptToPlatform(ctx context.Context, o *agent.Options) (context.Context, er
 // that would stop all goroutines.
 func awaitDisk() {
 	conn, err := network.Device("disk")
-	if err != nil { // the sandbox of an older release has no hanging disks
+	if err != nil {
 		return
 	}
 	defer conn.Close()
@@ -144,9 +139,8 @@ func BufferLog(out io.Writer) (buffered io.Writer, flush func()) { return out, f
 // simulation is the agent's connection to the sandbox. It reports what the agent does through the tap, a device that
 // the simulator reads. The records are not buffered, so a simulated crash loses none.
 type simulation struct {
-	version uint32
-	every   uint64 // entries between snapshots
-	knobs   []string
+	every uint64 // entries between snapshots
+	knobs []string
 
 	mu  sync.Mutex
 	tap net.Conn
@@ -169,7 +163,6 @@ func hostKnob(name string) uint32
 func (*simulation) Chance(what string) bool { return hostChance(what) != 0 }
 func (*simulation) Knob(name string) bool   { return hostKnob(name) != 0 }
 func (s *simulation) Knobs() []string       { return s.knobs }
-func (s *simulation) ApplyVersion() uint32  { return s.version }
 func (s *simulation) SnapshotEvery() uint64 { return s.every }
 
 // record sends one record to the simulator, in a single write that the tap accepts atomically.

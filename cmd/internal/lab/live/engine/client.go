@@ -88,7 +88,7 @@ func (c *client) try(m *live.Member, q question.Question) (*orrerypb.Response, e
 // an upgrade.
 func (w *world) setUp() {
 	c := w.newClient(script.SetupClient, 2*time.Second)
-	for _, r := range slices.Concat(w.jobs.Setup(w.scenario, w.definition)) {
+	for _, r := range w.jobs.Setup(w.scenario, w.definition) {
 		c.ask(r, script.Patience)
 	}
 }

@@ -77,7 +77,7 @@ export function searcher(closed) {
     };
     /** @type {Map<string, string[]>} what was not searched, by the reason */
     const failures = new Map();
-    const sections = manual(text, signal).catch(() => []); // members of earlier releases have none
+    const sections = manual(text, signal).catch(() => []); // the other sources are useful without it
     const found = await Promise.all(Object.entries(sources).map(([what, hits]) => hits.catch((error) => {
       failures.set(error.message, [...failures.get(error.message) ?? [], what]);
       return [];

@@ -44,12 +44,8 @@ export function bookings(page, job) {
             .then((one) => [one], (error) => (error.status === 404 ? [] : Promise.reject(error)))
         };
       }
-      const none = { all: [], total: 0 }; // before the state is upgraded, failed ones are not listed
-      const [failed, waiting] = await Promise.all([
-        some({ failed: true, limit: listed / 2 }, signal)
-          .catch((error) => (error.status === 409 ? none : Promise.reject(error))),
-        some({ limit: listed }, signal)
-      ]);
+      const [failed, waiting] =
+        await Promise.all([some({ failed: true, limit: listed / 2 }, signal), some({ limit: listed }, signal)]);
       return { all: [...failed.all, ...waiting.all], total: failed.total + waiting.total, failed: failed.total };
     },
     view({ all, total = 0, failed = 0 }) {

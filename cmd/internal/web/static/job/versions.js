@@ -10,7 +10,7 @@ import {action, time} from "../parts.js";
 /** @typedef {import("../../api").Version} Version */
 
 /**
- * keysOf returns a version in the keys of the manual, unless an older member has answered.
+ * keysOf returns a version in the keys of the manual.
  * @param {Version} version
  */
 const keysOf = (version) => version.definition ?? {...version.job };

@@ -18,16 +18,15 @@ export const problemRow = (f, below) => h("li", {"data-key": f.id, class: f.ackn
   acknowledgeButton(f, {class: "small"}), below);
 
 /**
- * problemList lists those without jobs, the acknowledged ones last. An older leader sends only sentences.
+ * problemList lists those without jobs, the acknowledged ones last.
  * @param {import("../../api").Overview} o
  */
 export function problemList(o) {
-  const open = o.findings?.filter((f) => !f.acknowledged);
-  const rows = open
-    ? [...open, ...o.findings?.filter((f) => f.acknowledged) ?? []].filter((f) => !f.jobs).map((f) => problemRow(f))
-    : ((o.attention ? o.other_problems : o.problems) ?? []).map((text) => h("li", null, text));
+  const findings = o.findings ?? [];
+  const open = findings.filter((f) => !f.acknowledged);
+  const rows = [...open, ...findings.filter((f) => f.acknowledged)].filter((f) => !f.jobs).map((f) => problemRow(f));
   const rest = rows.splice(atFirst);
-  const cut = open ? (o.all_problems ?? 0) - o.all_attention - open.length : 0;
+  const cut = (o.all_problems ?? 0) - o.all_attention - open.length;
   return rows.length > 0
     && h("div", { class: "problems" }, h("ul", null, rows),
       rest.length > 0

@@ -14,7 +14,7 @@ import {after, plain} from "./ansi.js";
 /**
  * @typedef {object} Piece one write
  * @property {string} text
- * @property {string} [stream] absent, like at, if the member runs an older release
+ * @property {string} [stream] absent, like at, in the output that a result keeps
  * @property {string} [at]
  * @property {Uint8Array} [bytes] the raw bytes, if they are not valid text
  */

@@ -161,7 +161,7 @@ async function summarize(name, signal) {
     request("GET", jobPath(name, "/executions"),
       { query: { limit: 20, state: ran, output_size_limit: 1, archive: "false" }, signal }),
     executions({ limit: 1, output_size_limit: tail, archive: "false" }),
-    get(jobPath(name), { fields: "failing,command" }, signal).catch(() => null), // an older release does not know it
+    get(jobPath(name), { fields: "failing,command" }, signal).catch(() => null), // the page is useful without it
     get("v1/attention", { job: name }, signal).catch(() => []), // likewise
   ]);
   const ended = runsOf(runs).find((run) => !isOpen(run));
