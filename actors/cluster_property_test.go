@@ -730,53 +730,56 @@ func TestEveryRuleOfTheDispatcherThatIsBrokenIsNoticed(t *testing.T) {
 // A member that hears only the deposed leader must lose its lease. Otherwise it keeps running while
 // the new leader declares its attempt lost and starts another.
 func TestADeposedLeaderCannotKeepALeaseAlive(t *testing.T) {
-	for name, tt := range map[string]struct {
-		knobs  []string
-		breach bool
-	}{
-		"with the quorum's consent":       {nil, false},
-		"without asking whether it leads": {[]string{KnobGrantWithoutQuorum}, true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			f := newClusterHarness(seeded(1), tt.knobs...)
-			f.cooled = true
-			f.endless = true
-			var held *fakeProcess
-			started := f.until(func() bool {
-				held = nil
-				for _, p := range f.running {
-					if p.leased && p.start.Run.GetJob() == "tick" {
-						held = p
-					}
-				}
-				return held != nil
-			}, time.Minute)
-			if !started {
-				t.Fatal("no process was started")
-			}
-			where := f.members[slices.IndexFunc(f.members, func(m *clusterMember) bool {
-				return m.sup.processes[held.fence] == held
-			})]
-			f.elect(1 - f.log.leader)
-			leader := f.servers[f.log.leader].name
-			f.cut[[2]string{leader, where.Name}] = f.now + time.Hour
-			f.cut[[2]string{where.Name, leader}] = f.now + time.Hour
-			again := f.until(func() bool {
-				n := 0
-				for _, p := range f.running {
-					if p.start.Run.GetAttempt().GetExecution() == held.start.Run.GetAttempt().GetExecution() &&
-						p != held {
-						n++
-					}
-				}
-				return n > 0
-			}, 2*time.Minute)
-			if !again && f.broken == nil {
-				t.Error("no other member took the attempt up")
-			}
-			if (f.broken != nil) != tt.breach {
-				t.Errorf("broken: %v", f.broken)
-			}
-		})
+	noticed := false
+	for seed := range uint64(16) {
+		if err := cutOffWithADeposedLeader(t, seed); err != nil {
+			t.Errorf("seed %d: %v", seed, err)
+		}
+		// Not under each seed: the deposed leader may apply the loss, and stop the attempt before its retry starts.
+		noticed = noticed || cutOffWithADeposedLeader(t, seed, KnobGrantWithoutQuorum) != nil
 	}
+	if !noticed {
+		t.Error("a leader that grants leases without a quorum breaks nothing")
+	}
+}
+
+// cutOffWithADeposedLeader lets a member with an exclusive attempt hear only the former leader, and returns the breach.
+func cutOffWithADeposedLeader(t *testing.T, seed uint64, knobs ...string) error {
+	f := newClusterHarness(seeded(seed), knobs...)
+	f.cooled = true
+	f.endless = true
+	var held *fakeProcess
+	started := f.until(func() bool {
+		held = nil
+		for _, p := range f.running {
+			if p.leased && p.start.Run.GetJob() == "tick" {
+				held = p
+			}
+		}
+		return held != nil
+	}, time.Minute)
+	if !started {
+		t.Fatal("no process was started")
+	}
+	where := f.members[slices.IndexFunc(f.members, func(m *clusterMember) bool {
+		return m.sup.processes[held.fence] == held
+	})]
+	f.elect(1 - f.log.leader)
+	leader := f.servers[f.log.leader].name
+	f.cut[[2]string{leader, where.Name}] = f.now + time.Hour
+	f.cut[[2]string{where.Name, leader}] = f.now + time.Hour
+	again := f.until(func() bool {
+		n := 0
+		for _, p := range f.running {
+			if p.start.Run.GetAttempt().GetExecution() == held.start.Run.GetAttempt().GetExecution() &&
+				p != held {
+				n++
+			}
+		}
+		return n > 0
+	}, 2*time.Minute)
+	if !again && f.broken == nil {
+		t.Error("no other member took the attempt up")
+	}
+	return f.broken
 }

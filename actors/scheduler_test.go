@@ -664,7 +664,7 @@ func TestAnUnreadablePauseIsReportedOnce(t *testing.T) {
 
 // A conversion is no outage: what came due meanwhile runs, whatever the job's misfire policy.
 func TestDueTimesThatAConversionHasKeptWaitingAreNotMissed(t *testing.T) {
-	for converted, want := range map[time.Duration]int{0: 1, 5 * time.Minute: 5} {
+	for converted, want := range map[time.Duration]int{0: 2, 5 * time.Minute: 5} {
 		env := newTestScheduler()
 		env.Taken()
 		leadership := gained(env, 2, time.Time{})

@@ -55,7 +55,7 @@ func TestValuesOfARequestAreChecked(t *testing.T) {
 		`{"customer": 1, "note": "a\u0000"}`:     "NUL",
 		`{"customer": 1, "pin": "hidden"}`:       "parameter pin: expected a number",
 		`[42]`:                                   "expected a JSON object",
-		`null`:                                   "expected a JSON object",
+		`null`:                                   "parameter customer: missing",
 		`{"customer": 1} {}`:                     "expected one JSON object",
 		`{"customer": 1, "note": "` + strings.Repeat("x", MaxValueBytes) + `"}`: "too long",
 	} {

@@ -209,9 +209,9 @@ func rawText(raw json.RawMessage) (text string) {
 }
 
 // ParseValues parses a JSON object of values by name. Numbers keep their spelling, lists and
-// objects stay JSON, and null is no value. An empty body has none. The error has code Invalid.
+// objects stay JSON, and null is no value. An empty body or null has none. The error has code Invalid.
 func ParseValues(body []byte) (map[string]string, error) {
-	if len(bytes.TrimSpace(body)) == 0 {
+	if text := bytes.TrimSpace(body); len(text) == 0 || string(text) == "null" {
 		return nil, nil
 	}
 	values, err := parseValues(body)

@@ -394,8 +394,12 @@ func (m *model) put(j job.Job) *orrerypb.Answer {
 	if late && wire.Nanos(only) > e.state.GetLastDecidedNs() {
 		next = only
 	}
+	held := false // the pause keeps its due times
 	if e.record != nil && !e.state.GetDisabled() && !e.state.GetOver() &&
 		wire.ToJob(e.record.GetJob()).SameSchedule(j) {
+		if held = m.state.Paused() && !j.Disabled && e.state.GetNextNs() != 0; held {
+			e.settled = schedule.Decision{Next: wire.Time(e.state.GetNextNs())}
+		}
 		next = e.settled.Next
 	}
 	if j.Disabled {
@@ -404,6 +408,7 @@ func (m *model) put(j job.Job) *orrerypb.Answer {
 	request := &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: wire.FromJob(j)}}}
 	return m.ask(request, &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
 		Job: wire.FromJob(j), Base: e.base(), Settle: wire.FromDecision(e.settled), NextNs: wire.Nanos(next),
+		KeepsDue: held, WhilePaused: held,
 	}})
 }
 

@@ -206,8 +206,6 @@ type ItemRun struct {
 type GivenValues map[string]string
 
 func (v *GivenValues) UnmarshalJSON(data []byte) (err error) {
-	if string(data) != "null" {
-		*v, err = job.ParseValues(data)
-	}
+	*v, err = job.ParseValues(data)
 	return err
 }

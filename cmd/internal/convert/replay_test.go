@@ -143,10 +143,15 @@ func TestAWriteCannotSilentlyUndoTheConversion(t *testing.T) {
 	if a := apply(&orrerypb.Command{Body: &orrerypb.Command_SetEnabled{SetEnabled: &orrerypb.SetEnabled{Name: "locked", Base: def.Base()}}}); !a.Changed {
 		t.Fatalf("disable a job, which settles nothing: %v", a)
 	}
+	def, _ = state.InForce("call")
+	rename := &orrerypb.RenameJob{Job: "call", To: "renamed", Base: def.Base()}
+	if a := apply(&orrerypb.Command{Body: &orrerypb.Command_RenameJob{RenameJob: rename}}); !a.Changed {
+		t.Fatalf("rename a job, which settles nothing: %v", a)
+	}
 	for name, undo := range map[string]func(*orrerypb.Job){
 		"closing": func(j *orrerypb.Job) { j.WorkingDays = 0 },
 		"locked":  func(j *orrerypb.Job) { j.ResourceQueue = 0 },
-		"call":    func(j *orrerypb.Job) { j.Params["repo"].Slash = 0 },
+		"renamed": func(j *orrerypb.Job) { j.Params["repo"].Slash = 0 },
 	} {
 		if a := put(name, undo); !strings.Contains(a.Text, "problem acknowledge upgraded:"+name) {
 			t.Errorf("the old file of %s: %v", name, a)

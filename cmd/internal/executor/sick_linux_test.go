@@ -153,7 +153,6 @@ func TestOutOfDescriptors(t *testing.T) {
 		c.Options.Docker = files + "/engine"
 		c.Options.KubernetesNamespace, c.Options.Kubeconfig = "jobs", files+"/kubeconfig"
 	})
-	m.run(order(nextFence(), "kubernetes", nil)) // loads the kubeconfig, so that the next pod gets as far as a request
 	ending := nextFence()
 	m.Start(startOf(ending, "cd "+files+"; echo $$ >pid; until test -e end; do sleep 0.02; done; echo n=5 >$ORRERY_RESULTS"))
 	command := readPID(t, files+"/pid")

@@ -56,6 +56,7 @@ func TestOnLostOfAPodDoesNotDrift(t *testing.T) {
 func TestAPluginNamedKubernetesIsAnExecutorOfItsOwn(t *testing.T) {
 	w := newWorld(t)
 	w.a.further = []api.Member{{Name: "p", Status: api.MemberAlive, Executors: []string{option.PluginKubernetes}}}
+	w.b.further = w.a.further
 	file := strings.Replace(kubernetesJob("a", pluginOptions, ""), option.ExecutorKubernetes, option.PluginKubernetes, 1)
 	w.a.ask("POST", "/v1/jobs", file).want(201, "")
 	w.wantStored("a", file, job.OnLostRetry)

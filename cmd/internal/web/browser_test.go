@@ -91,7 +91,7 @@ func TestReadersCannotChangeAnything_long(t *testing.T) {
 	t.Parallel()
 	program := build(t)
 	token := func(name, scope string) (secret, line string) {
-		create := exec.Command(program, "token", "create", name, "--scope", scope)
+		create := exec.Command(program, "token", "create", name, "--role", scope, "--offline")
 		var said bytes.Buffer
 		create.Stderr = &said
 		out, err := create.Output()

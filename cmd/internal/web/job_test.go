@@ -180,7 +180,7 @@ func comparesEmptyValues(m *member, b *browsertest.Tab) {
 // startShop starts an agent with the scope shop. It returns it with an admin's token, and a token of the support staff.
 func startShop(t *testing.T) (m *member, support string) {
 	program := build(t)
-	create := exec.Command(program, "token", "create", "admin", "--scope", "admin")
+	create := exec.Command(program, "token", "create", "admin", "--role", "admin", "--offline")
 	var said bytes.Buffer
 	create.Stderr = &said
 	secret, err := create.Output()

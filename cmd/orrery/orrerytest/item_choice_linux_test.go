@@ -76,7 +76,7 @@ func TestRepairedItemsReachTheNextJobs_long(t *testing.T) {
 	s.until("execution list etl-index", `failed +1/1, 3 awaited +incomplete`)
 	s.do("execution why etl-index", "Awaited from etl-load: b, c and d", repair)
 	s.do("execution why etl-report", repair)
-	s.do("execution items etl-load", `b +skipped .*not succeeded in the upstream job`)
+	s.do("execution items etl-load", `b +awaited .*not succeeded in the upstream job`)
 	if item := s.do("execution get etl-load --item a", `name: rows\s+\w+: "10"`); strings.Contains(item, "hidden") {
 		t.Errorf("a secret is shown:\n%s", item)
 	}

@@ -49,7 +49,7 @@ func TestWatchWritesCrontabsThatKeepTheirNames(t *testing.T) {
 			`(?s)name: db1-shop-backup.*executor: elsewhere.*name: db1-backup.*` +
 				me + `: the last line did not end with a newline`,
 		},
-		{"new/cron.d new/crontabs --job db1-backup", exit.OK, `^name: db1-backup\n(?:[^-].*\n)*  su: ` + me + `\n`},
+		{"new/cron.d new/crontabs --job db1-backup", exit.OK, `^name: db1-backup\n(?:[^-].*\n)*su: ` + me + `\n`},
 		{"new/cron.d --job backup", exit.NotFound, "expected one of db1-shop-backup"},
 		{"shop --watch . --ping " + examplePing, exit.Usage, "would overwrite shop"},
 		{"shop other/shop --watch new --ping " + examplePing, exit.Usage, "would both be written to new/shop"},

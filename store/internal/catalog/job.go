@@ -16,7 +16,7 @@ import (
 // deleted.
 func ReindexJob(tx *txn.Tx, j *txn.Job, former *defs.Definition) {
 	reindexWatches(tx, j, former)
-	if former != nil && (j.Deleted || former.Job.Name != j.Name) {
+	if former != nil && j.Deleted {
 		EndUpgradeNote(tx, former.Job.Name)
 	}
 	if former != nil {

@@ -25,9 +25,9 @@ func CheckWrittenKeys(tx *txn.Tx, j *txn.Job, next *orrerypb.Job) *orrerypb.Answ
 	for _, change := range records.Load[orrerypb.UpgradeNote](tx.KV, records.UpgradeNotes.Key(j.Name)).GetChanges() {
 		field := stored.Descriptor().Fields().ByName(protoreflect.Name(change.Key))
 		if change.Kind == WrittenKey && !stored.Get(field).Equal(written.Get(field)) {
-			return apply.Refuse(check.Conflict, "job %q: the upgrade has written %s to keep its meaning, and this would change "+
-				"that: copy the key from orrery job export %s, or first run orrery problem acknowledge %s",
-				j.Name, change.Key, j.Name, attention.UpgradeProblem+j.Name)
+			return apply.Refuse(check.Conflict, "the upgrade has written %s to keep the job's meaning, and this would change "+
+				"that: copy the key from orrery job export %s, with a client of this release, or first run "+
+				"orrery problem acknowledge %s", change.Key, j.Name, attention.UpgradeProblem+j.Name)
 		}
 	}
 	return nil
@@ -37,5 +37,14 @@ func CheckWrittenKeys(tx *txn.Tx, j *txn.Job, next *orrerypb.Job) *orrerypb.Answ
 func EndUpgradeNote(tx *txn.Tx, name string) {
 	if tx.KV.Count(records.UpgradeNotes.Prefix) > 0 {
 		tx.KV.Del(records.UpgradeNotes.Key(name))
+	}
+}
+
+// MoveUpgradeNote lets the note of a conversion follow a job to its new name.
+func MoveUpgradeNote(tx *txn.Tx, from, to string) {
+	if note := records.Load[orrerypb.UpgradeNote](tx.KV, records.UpgradeNotes.Key(from)); note != nil {
+		note.Job = to
+		tx.KV.Del(records.UpgradeNotes.Key(from))
+		tx.KV.Put(records.UpgradeNotes.Key(to), records.Encode(note))
 	}
 }

@@ -64,6 +64,7 @@ func renameJob(tx *txn.Tx, command *orrerypb.RenameJob) *orrerypb.Answer {
 	tx.KV.Put(records.Names.Key(to), records.Number(j.Uid))
 	tx.EmitJob(j, &orrerypb.Event{Kind: event.JobRenamed, Name: to})
 	setName(tx, j, to)
+	catalog.MoveUpgradeNote(tx, from, to)
 	renameInRuns(tx, j, from)
 	renamed := []*txn.Job{j}
 	addRenamedVersion(tx, j, func(definition *orrerypb.Job) { definition.Name = to })

@@ -62,7 +62,6 @@ func recordDateOutcome(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 		}
 	}
 	tx.SaveJob(j)
-	return
 }
 
 // isDateOpen reports whether an awaited job will run again for a waiter's date. It will if the job, or a job before it

@@ -300,8 +300,7 @@ func sumBackfills(all []api.BackfillJob) (sum api.BackfillJob) {
 	return sum
 }
 
-// backfillTable returns a row for each job. On a terminal, DATES TO REPEAT has only the failed dates that still need a
-// run.
+// backfillTable returns a row for each job. DATES TO REPEAT has only the failed dates that still need a run.
 func backfillTable(all []api.BackfillJob) printer.Table {
 	t := printer.Table{
 		Columns: []string{
@@ -311,8 +310,7 @@ func backfillTable(all []api.BackfillJob) printer.Table {
 		Optional: []string{"FIRST DUE", "LAST DUE"},
 	}
 	for _, b := range all {
-		dates := b.FailedDates
-		dates = datesLeft(b)
+		dates := datesLeft(b)
 		t.Add(
 			b.Job,
 			b.Total,

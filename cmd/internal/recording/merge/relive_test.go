@@ -90,8 +90,8 @@ func rounded(s *scenario.Scenario) string {
 const later = `
 members 3 servers, 1 agent
 seeds 1..50
-lasts 3m46s
-starts 2026-01-05T00:01:04Z
+lasts 3m45s
+starts 2026-01-05T00:01:05Z
 
 tag m4 disk=fast
 slots m4 2
@@ -131,7 +131,7 @@ func TestTheScenarioOfARecording(t *testing.T) {
 	for _, v := range r.Judge().Verdicts { // on the available data
 		want := uncheckable[v.Promise]
 		if uncheckable[v.Promise] == "" {
-			want = "the log before 00:01:19"
+			want = "the log before 00:01:20"
 		}
 		if n := len(v.Notes); n == 0 || fraction.ReplaceAllString(v.Notes[n-1], "$1") != want {
 			t.Errorf("%s has the notes %q, want %s", v.Promise, v.Notes, want)

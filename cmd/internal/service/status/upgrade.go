@@ -21,7 +21,7 @@ func addUpgradeNotes(c *gateway.Client, s *api.Status) error {
 			changes = append(changes, describeChange(change))
 		}
 		upgradedJob.report(s, subject{name: note.Job, scope: note.Scope},
-			"the upgrade has changed job %s: %s. Edit the job, or accept that with orrery problem acknowledge %s",
+			"the upgrade has changed job %s: %s. When that is dealt with, run orrery problem acknowledge %s, which is final",
 			note.Job, strings.Join(changes, "; "), upgradedJob.id(note.Job))
 	}
 	if more > 0 {
@@ -34,7 +34,7 @@ func describeChange(c *orrerypb.UpgradeChange) string {
 	at := wire.Time(c.AtNs).UTC().Format(time.RFC3339)
 	switch c.Kind {
 	case store.UpgradeWrittenKey:
-		return "it has written " + c.Key + " to keep the meaning, which the job's file needs too"
+		return "it has written " + c.Key + " to keep the meaning: copy that to the job's file, which would remove it"
 	case store.UpgradeLimit:
 		return c.Key + " now holds during an outage, so a member that is cut off kills the attempts that count against it"
 	case store.UpgradeOutput:
@@ -44,7 +44,8 @@ func describeChange(c *orrerypb.UpgradeChange) string {
 	case store.UpgradeElsewhere:
 		return "the executor elsewhere is built in and runs nothing, so its plugin needs another name"
 	case store.UpgradePendingCount:
-		return "W was to count in another way from next month, and does not: change working_days when the month has ended"
+		return "W keeps counting as for this month's due time, but was to count in another way afterwards: " +
+			"compare the values of working_days, and change it when the month has ended"
 	case store.UpgradeLostWrite:
 		return "release 1.0.0 has lost the write of " + at
 	case store.UpgradeLostDelete:
