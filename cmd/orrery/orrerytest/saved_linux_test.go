@@ -159,7 +159,14 @@ func (s saved) compareAnswers() {
 		}
 	}
 	for path, fields := range fieldsByPath {
-		s.compare(path, s.then(path), s.now(path), fields)
+		then := s.then(path)
+		if then == nil {
+			continue
+		}
+		if path == "/v1/pauses" && s.version < 7 { // a pause held only due times, which now takes a key
+			then[0]["definition"].(map[string]any)["holds"] = "due"
+		}
+		s.compare(path, then, s.now(path), fields)
 	}
 }
 
