@@ -246,6 +246,7 @@ func (m *model) propose(commands ...*orrerypb.Command) *orrerypb.Answer {
 		Events:    events,
 		EntryHash: hash,
 	})
+	m.Commits[len(m.Commits)-1].askTakers(m.state)
 	for _, member := range []string{replay, "m1", "m2", "m3"} {
 		m.Hashes = append(m.Hashes, StateHash{At: m.now, Member: member, Index: m.index, Hash: m.state.Hash()})
 	}
@@ -397,7 +398,8 @@ func (m *model) put(j job.Job) *orrerypb.Answer {
 	held := false // the pause keeps its due times
 	if e.record != nil && !e.state.GetDisabled() && !e.state.GetOver() &&
 		wire.ToJob(e.record.GetJob()).SameSchedule(j) {
-		if held = m.state.Paused() && !j.Disabled && e.state.GetNextNs() != 0; held {
+		held = m.state.Paused() && !j.Disabled && e.state.GetNextNs() != 0
+		if held {
 			e.settled = schedule.Decision{Next: wire.Time(e.state.GetNextNs())}
 		}
 		next = e.settled.Next
