@@ -30,10 +30,15 @@ const knobEditDropsHeld = "edit-drops-held"
 
 // put returns the command that writes a job.
 func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob, error) {
-	j := wire.ToJob(request.GetJob())
+	written := request.GetJob()
+	j := wire.ToJob(written)
 	var stored job.Job
 	if e.Definition != nil {
 		stored = e.Job
+	}
+	if omitted := job.Omitted(request.GetOmitted()); omitted != 0 && e.Definition != nil {
+		j = j.Inheriting(stored, omitted)
+		written = wire.FromJob(j)
 	}
 	if err := j.ValidateEdit(stored, e.Config); err != nil {
 		return nil, err
@@ -55,7 +60,7 @@ func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob,
 		settled = e.settleBefore(settled, kept)
 	}
 	return &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
-		Job: request.GetJob(), CheckVersion: e.checkVersion(request.GetCheckVersion()), Base: e.Base(),
+		Job: written, CheckVersion: e.checkVersion(request.GetCheckVersion()), Base: e.Base(),
 		Settle: e.encodeOwing(settled, e.dateOf(j, next)),
 		NextNs: wire.Nanos(next), Tally: tally, Secrets: secrets, Skip: e.movedSkip(j),
 		KeepsDue: keepsDue, WhilePaused: keepsDue && e.Paused,

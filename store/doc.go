@@ -65,6 +65,7 @@
 //	stats     counters, costs and run times
 //	history   which closed executions stay, and their rows in the archive
 //	limits    how full the shared tables are
+//	notes     what a conversion has to tell about jobs
 //	alerts    what is notified, and what is acknowledged
 //	owed      work that is left undone
 //	catalog   stored calendars, pauses, resources and scopes, and the versions of jobs

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"github.com/orrery-scheduler/orrery/store/internal/notes"
 	"github.com/orrery-scheduler/orrery/store/internal/upgrade"
 )
 
@@ -26,12 +27,12 @@ type TooOld = upgrade.TooOld
 
 // The kinds of [orrerypb.UpgradeChange]: a key that a conversion has written, and the meanings that it cannot keep.
 const (
-	UpgradeWrittenKey   = upgrade.WrittenKey
-	UpgradeLimit        = upgrade.Limit
-	UpgradeOutput       = upgrade.Output
-	UpgradeParam        = upgrade.Param
-	UpgradeElsewhere    = upgrade.Elsewhere
-	UpgradePendingCount = upgrade.PendingCount
-	UpgradeLostWrite    = upgrade.LostWrite
-	UpgradeLostDelete   = upgrade.LostDelete
+	UpgradeWrittenKey   = notes.WrittenKey
+	UpgradeLimit        = notes.Limit
+	UpgradeOutput       = notes.Output
+	UpgradeParam        = notes.Param
+	UpgradeElsewhere    = notes.Elsewhere
+	UpgradePendingCount = notes.PendingCount
+	UpgradeLostWrite    = notes.LostWrite
+	UpgradeLostDelete   = notes.LostDelete
 )

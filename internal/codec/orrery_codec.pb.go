@@ -3,11 +3,13 @@
 package codec
 
 import (
-	field "github.com/orrery-scheduler/orrery/internal/codec/field"
-	orrerypb "github.com/orrery-scheduler/orrery/proto/orrerypb"
+	slices "slices"
+
 	protowire "google.golang.org/protobuf/encoding/protowire"
 	proto "google.golang.org/protobuf/proto"
-	slices "slices"
+
+	field "github.com/orrery-scheduler/orrery/internal/codec/field"
+	orrerypb "github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 var unknownEntry = field.UnknownOf[orrerypb.Entry]()
@@ -14249,6 +14251,9 @@ func sizePutJobRequest(m *orrerypb.PutJobRequest) int {
 	if m.Tally != nil {
 		n += 1 + protowire.SizeBytes(Size(m.Tally))
 	}
+	if m.Omitted != 0 {
+		n += 2 + protowire.SizeVarint(uint64(m.Omitted))
+	}
 	return n
 }
 
@@ -14258,6 +14263,9 @@ func putPutJobRequest(w field.Writer, m *orrerypb.PutJobRequest) field.Writer {
 	}
 	if b := *unknownPutJobRequest.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.Omitted != 0 {
+		w = w.Varint(4160, uint64(m.Omitted))
 	}
 	if m.Tally != nil {
 		w = PutNested(w, m.Tally).Wrap(34, w.Free())
@@ -14293,6 +14301,8 @@ func mergePutJobRequest(m *orrerypb.PutJobRequest, b []byte, depth int) bool {
 				m.Tally = new(orrerypb.Tally)
 			}
 			r.Require(MergeNested(m.Tally, r.Bytes(), depth-1))
+		case 4160:
+			m.Omitted = uint32(r.Varint())
 		default:
 			return false
 		}
@@ -14313,6 +14323,7 @@ func clonePutJobRequest(m *orrerypb.PutJobRequest) *orrerypb.PutJobRequest {
 	if m.Tally != nil {
 		c.Tally = field.OrNew(Clone(m.Tally))
 	}
+	c.Omitted = m.Omitted
 	if b := *unknownPutJobRequest.In(m); len(b) > 0 {
 		*unknownPutJobRequest.In(c) = append([]byte{}, b...)
 	}

@@ -13,11 +13,12 @@
 package orrerypb
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -8664,8 +8665,8 @@ func (x *RaiseVersion) GetVersion() uint32 {
 	return 0
 }
 
-// UpgradeNote lists how the conversion of an earlier release's data has changed what a job does. It ends when the job
-// is next written.
+// UpgradeNote lists how the conversion of an earlier release's data has changed what a job does. See package
+// store/internal/notes.
 type UpgradeNote struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
@@ -8726,12 +8727,13 @@ func (x *UpgradeNote) GetChanges() []*UpgradeChange {
 	return nil
 }
 
-// UpgradeChange is one meaning that a conversion could not keep.
+// UpgradeChange is one key that a conversion has written, or one meaning that it could not keep.
 type UpgradeChange struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`              // see store.UpgradeLimit and the constants beside it
 	Key           string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`                // of the job, such as max_parallel
 	AtNs          int64                  `protobuf:"varint,3,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"` // of a lost write
+	Value         string                 `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`            // what was written, such as "slash: allow", or the count that was pending
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8785,6 +8787,13 @@ func (x *UpgradeChange) GetAtNs() int64 {
 		return x.AtNs
 	}
 	return 0
+}
+
+func (x *UpgradeChange) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
 }
 
 // ClearHistory deletes the closed executions of a job and resets its counters. Open executions
@@ -20950,7 +20959,8 @@ type PutJobRequest struct {
 	Job           *Job                   `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	CheckVersion  uint64                 `protobuf:"varint,2,opt,name=check_version,json=checkVersion,proto3" json:"check_version,omitempty"`
 	RunOnCreate   bool                   `protobuf:"varint,3,opt,name=run_on_create,json=runOnCreate,proto3" json:"run_on_create,omitempty"`
-	Tally         *Tally                 `protobuf:"bytes,4,opt,name=tally,proto3" json:"tally,omitempty"` // to import if the job is created
+	Tally         *Tally                 `protobuf:"bytes,4,opt,name=tally,proto3" json:"tally,omitempty"`        // to import if the job is created
+	Omitted       uint32                 `protobuf:"varint,520,opt,name=omitted,proto3" json:"omitted,omitempty"` // a job.Omitted: the keys that keep their stored values
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -21011,6 +21021,13 @@ func (x *PutJobRequest) GetTally() *Tally {
 		return x.Tally
 	}
 	return nil
+}
+
+func (x *PutJobRequest) GetOmitted() uint32 {
+	if x != nil {
+		return x.Omitted
+	}
+	return 0
 }
 
 type JobRequest struct {
@@ -28446,11 +28463,12 @@ const file_orrery_proto_rawDesc = "" +
 	"\vUpgradeNote\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x122\n" +
-	"\achanges\x18\x03 \x03(\v2\x18.orrery.v1.UpgradeChangeR\achanges\"J\n" +
+	"\achanges\x18\x03 \x03(\v2\x18.orrery.v1.UpgradeChangeR\achanges\"`\n" +
 	"\rUpgradeChange\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x13\n" +
-	"\x05at_ns\x18\x03 \x01(\x03R\x04atNs\" \n" +
+	"\x05at_ns\x18\x03 \x01(\x03R\x04atNs\x12\x14\n" +
+	"\x05value\x18\x04 \x01(\tR\x05value\" \n" +
 	"\fClearHistory\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\"c\n" +
 	"\tPutSecret\x12\x12\n" +
@@ -29734,12 +29752,13 @@ const file_orrery_proto_rawDesc = "" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x02 \x01(\bR\n" +
-	"consistent\"\xb2\x01\n" +
+	"consistent\"\xcd\x01\n" +
 	"\rPutJobRequest\x12 \n" +
 	"\x03job\x18\x01 \x01(\v2\x0e.orrery.v1.JobR\x03job\x12#\n" +
 	"\rcheck_version\x18\x02 \x01(\x04R\fcheckVersion\x12\"\n" +
 	"\rrun_on_create\x18\x03 \x01(\bR\vrunOnCreate\x12&\n" +
-	"\x05tally\x18\x04 \x01(\v2\x10.orrery.v1.TallyR\x05tallyJ\x06\b\x98\x02\x10\x99\x02J\x06\b\x90\x03\x10\x91\x03\"E\n" +
+	"\x05tally\x18\x04 \x01(\v2\x10.orrery.v1.TallyR\x05tally\x12\x19\n" +
+	"\aomitted\x18\x88\x04 \x01(\rR\aomittedJ\x06\b\x98\x02\x10\x99\x02J\x06\b\x90\x03\x10\x91\x03\"E\n" +
 	"\n" +
 	"JobRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +

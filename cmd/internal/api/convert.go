@@ -55,6 +55,14 @@ func (j *Job) ToDomainAsShown(shown job.Job, cfg job.ClusterConfig) (job.Job, er
 	return w, withClusterCompat(w, cfg).CheckOptionsOfEdit(withClusterCompat(shown, cfg))
 }
 
+// Omitted returns the keys that keep their stored values, because j lacks them.
+func (j *Job) Omitted() (omitted job.Omitted) {
+	if j.WorkingDays == "" {
+		omitted |= job.OmittedWorkingDays
+	}
+	return omitted
+}
+
 // withClusterCompat returns the job with the cluster's compat as its default, which determines the valid options.
 func withClusterCompat(w job.Job, cfg job.ClusterConfig) job.Job {
 	w.Compat = cmp.Or(w.Compat, cfg.Compat)

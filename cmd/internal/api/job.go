@@ -56,7 +56,7 @@ type Job struct {
 	DST           *DST              `json:"dst,omitempty" doc:"how fixed times are handled at DST transitions"`
 	Days          *Days             `json:"days,omitempty" doc:"days on which the schedule applies"`
 	ForDate       string            `json:"for_date,omitempty" enum:"same,previous,next" doc:"the date that an execution is for, seen from the day on which it is due. It is in 'ORRERY_DATE', and days and wait_for refer to it"`
-	WorkingDays   string            `json:"working_days,omitempty" enum:"dates,starts,weekday_starts" doc:"what W counts, with days and for_date: the dates that the executions are for; the days on which they start, if their date is a working day; or those days from Monday to Friday"`
+	WorkingDays   string            `json:"working_days,omitempty" enum:"dates,starts,weekday_starts" doc:"what W counts, with days and for_date: the dates that the executions are for; the days on which they start, if their date is a working day; or those days from Monday to Friday. A write without it keeps the stored value"`
 	Targets       string            `json:"targets,omitempty" enum:"one,all" doc:"run on one matching member or on all of them"`
 	Each          *Each             `json:"each,omitempty" doc:"run once for each item. Give a number of shards, or a parameter's name with a list of items. In place of the list, 'from' names a result, a parameter, or a job in needs that has the items"`
 	Parallel      Steps             `json:"parallel,omitempty" doc:"how many items or members of an execution are in progress at once: a number, or a percentage such as '10%'. In a list such as [1, 25%], each step but the last is a batch that must succeed first. Default: all members, or as many items as leave a quarter of the slots free"`

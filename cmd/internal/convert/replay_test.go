@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -139,6 +140,11 @@ func TestAWriteCannotSilentlyUndoTheConversion(t *testing.T) {
 		put := &orrerypb.PutJob{Job: next, Base: def.Base(), NextNs: j.NextNs}
 		return apply(&orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: put}})
 	}
+	acknowledge := func(name string, span time.Duration) *orrerypb.Answer {
+		problem := &orrerypb.AcknowledgeProblem{Id: "upgraded:" + name, ForNs: int64(span)}
+		return apply(&orrerypb.Command{Body: &orrerypb.Command_AcknowledgeProblem{AcknowledgeProblem: problem}})
+	}
+	written := map[string]string{"locked": "resource_queue: 10000", "renamed": "slash: allow"}
 	def, _ := state.InForce("locked")
 	if a := apply(&orrerypb.Command{Body: &orrerypb.Command_SetEnabled{SetEnabled: &orrerypb.SetEnabled{Name: "locked", Base: def.Base()}}}); !a.Changed {
 		t.Fatalf("disable a job, which settles nothing: %v", a)
@@ -149,16 +155,19 @@ func TestAWriteCannotSilentlyUndoTheConversion(t *testing.T) {
 		t.Fatalf("rename a job, which settles nothing: %v", a)
 	}
 	for name, undo := range map[string]func(*orrerypb.Job){
-		"closing": func(j *orrerypb.Job) { j.WorkingDays = 0 },
 		"locked":  func(j *orrerypb.Job) { j.ResourceQueue = 0 },
 		"renamed": func(j *orrerypb.Job) { j.Params["repo"].Slash = 0 },
 	} {
-		if a := put(name, undo); !strings.Contains(a.Text, "problem acknowledge upgraded:"+name) {
-			t.Errorf("the old file of %s: %v", name, a)
-		}
 		if a := put(name, func(j *orrerypb.Job) { j.Owner = "ann" }); !a.Changed {
 			t.Errorf("an edit of %s that keeps the key: %v", name, a)
 		}
+		if a := put(name, undo); !strings.Contains(a.Text, "problem acknowledge upgraded:"+name) || !strings.Contains(a.Text, written[name]) {
+			t.Errorf("the old file of %s: %v", name, a)
+		}
+		if a := acknowledge(name, time.Hour); a.Changed {
+			t.Errorf("the note of %s is acknowledged for an hour", name)
+		}
+		acknowledge(name, 0)
 		if a := put(name, undo); !a.Changed {
 			t.Errorf("the removal of the key of %s, after that: %v", name, a)
 		}

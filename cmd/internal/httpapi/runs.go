@@ -9,7 +9,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
-	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 )
 
@@ -173,11 +172,7 @@ func retryExecution(c *call, q wishParams) error {
 	if err != nil {
 		return err
 	}
-	body, err := c.body()
-	if err != nil {
-		return err
-	}
-	values, err := job.ParseValues(body)
+	values, err := c.values()
 	if err != nil {
 		return err
 	}

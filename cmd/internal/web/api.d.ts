@@ -1043,7 +1043,7 @@ export interface Job {
   days?: Days | null;
   /** the date that an execution is for, seen from the day on which it is due. It is in 'ORRERY_DATE', and days and wait_for refer to it */
   for_date?: "same" | "previous" | "next";
-  /** what W counts, with days and for_date: the dates that the executions are for; the days on which they start, if their date is a working day; or those days from Monday to Friday */
+  /** what W counts, with days and for_date: the dates that the executions are for; the days on which they start, if their date is a working day; or those days from Monday to Friday. A write without it keeps the stored value */
   working_days?: "dates" | "starts" | "weekday_starts";
   /** run on one matching member or on all of them */
   targets?: "one" | "all";

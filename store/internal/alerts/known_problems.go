@@ -16,6 +16,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/notes"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -64,8 +65,8 @@ func acknowledgeProblem(tx *txn.Tx, command *orrerypb.AcknowledgeProblem) *orrer
 	if hasSightings(command) {
 		return recordSightings(tx, command)
 	}
-	if !command.Withdraw && endUpgradeNote(tx, command) {
-		return apply.Changed()
+	if answer := notes.Acknowledge(tx, command); answer != nil {
+		return answer
 	}
 	known := loadKnownProblem(tx.KV, command.Id)
 	if command.Withdraw {
@@ -102,18 +103,6 @@ func acknowledgeProblem(tx *txn.Tx, command *orrerypb.AcknowledgeProblem) *orrer
 		},
 	})
 	return apply.Changed()
-}
-
-// endUpgradeNote deletes the note of a conversion that a command acknowledges, and reports whether there was one. Unlike
-// other problems, it cannot come back.
-func endUpgradeNote(tx *txn.Tx, command *orrerypb.AcknowledgeProblem) bool {
-	job, isOfNote := strings.CutPrefix(command.Id, attention.UpgradeProblem)
-	key := records.UpgradeNotes.Key(job)
-	if note := records.Load[orrerypb.UpgradeNote](tx.KV, key); !isOfNote || note == nil || note.Scope != command.Scope {
-		return false
-	}
-	tx.KV.Del(key)
-	return true
 }
 
 // hasSightings reports whether a command is the leader's report, and not an acknowledgement.

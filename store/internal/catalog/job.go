@@ -7,6 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/index"
+	"github.com/orrery-scheduler/orrery/store/internal/notes"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -17,7 +18,7 @@ import (
 func ReindexJob(tx *txn.Tx, j *txn.Job, former *defs.Definition) {
 	reindexWatches(tx, j, former)
 	if former != nil && j.Deleted {
-		EndUpgradeNote(tx, former.Job.Name)
+		notes.End(tx, former.Job.Name)
 	}
 	if former != nil {
 		for _, edge := range index.KeysOfDefinition(former) {

@@ -17,6 +17,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/limits"
+	"github.com/orrery-scheduler/orrery/store/internal/notes"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/secrets"
 	"github.com/orrery-scheduler/orrery/store/internal/starts"
@@ -32,7 +33,7 @@ func checkPut(tx *txn.Tx, j *txn.Job, put *orrerypb.PutJob) *orrerypb.Answer {
 		checkScope(tx, put),
 		checkDueTimes(tx, j, put),
 		checkUses(tx, j, put.Job),
-		catalog.CheckWrittenKeys(tx, j, put.Job),
+		notes.CheckWrite(tx, j, put.Job),
 	)
 }
 

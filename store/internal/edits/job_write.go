@@ -17,6 +17,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/history"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/notes"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/starts"
@@ -113,7 +114,7 @@ func applyPut(tx *txn.Tx, command *orrerypb.PutJob) *txn.Job {
 		Editor:  keptEditor(tx, j, command.Job),
 	}, command.NextNs)
 	emitNewVersion(tx, j, event.JobPut)
-	catalog.EndUpgradeNote(tx, j.Name) // whoever edits a job has dealt with its note
+	notes.FollowEdit(tx, j)
 	// The new version may keep less history, or let waiting executions start.
 	history.Trim(tx, j)
 	life.FollowEdit(tx, j)

@@ -21,6 +21,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/notes"
 	"github.com/orrery-scheduler/orrery/store/internal/owed"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/starts"
@@ -64,7 +65,7 @@ func renameJob(tx *txn.Tx, command *orrerypb.RenameJob) *orrerypb.Answer {
 	tx.KV.Put(records.Names.Key(to), records.Number(j.Uid))
 	tx.EmitJob(j, &orrerypb.Event{Kind: event.JobRenamed, Name: to})
 	setName(tx, j, to)
-	catalog.MoveUpgradeNote(tx, from, to)
+	notes.Move(tx, from, to)
 	renameInRuns(tx, j, from)
 	renamed := []*txn.Job{j}
 	addRenamedVersion(tx, j, func(definition *orrerypb.Job) { definition.Name = to })

@@ -15,18 +15,18 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/index"
 	"github.com/orrery-scheduler/orrery/store/internal/lazy"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/notes"
 	"github.com/orrery-scheduler/orrery/store/internal/notices"
 	"github.com/orrery-scheduler/orrery/store/internal/peek"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
-	"github.com/orrery-scheduler/orrery/store/internal/upgrade"
 )
 
 // getStatus fills r with the cluster's settings, pauses and version, and with the optional reports that the request
 // asks for.
 func getStatus(q txn.Query, req *orrerypb.StatusRequest, r *orrerypb.Response) {
 	if req.GetUpgradeNotes() {
-		r.UpgradeNotes, r.MoreUpgradeNotes = upgrade.Notes(q)
+		r.UpgradeNotes, r.MoreUpgradeNotes = notes.List(q)
 	}
 	if req.GetKnownProblems() && q.SeesAll() {
 		r.KnownProblems = alerts.KnownProblems(q.KV)

@@ -2,6 +2,4 @@
 //
 // [FromVersion9] is the last step in the conversion of what the releases up to 1.3.0 have stored. [RaiseVersion] is the
 // command of a rolling upgrade, which the leader proposes once all servers offer a later version.
-//
-// The package also lists the notes of a conversion (records.UpgradeNotes), which name the jobs that it has changed.
 package upgrade

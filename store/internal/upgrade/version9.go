@@ -16,6 +16,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/field"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/notes"
 	"github.com/orrery-scheduler/orrery/store/internal/peek"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
@@ -57,20 +58,35 @@ const (
 	jobFormerUntil protowire.Number = 282 // the date up to which those count
 )
 
+// writtenByConverter says what the converter writes into each field of a job.
+var writtenByConverter = map[string]string{
+	"executor":        "executor: kubernetes-plugin",
+	"executor_config": "env as JSON, or shell: false",
+	"processors":      "framing: octets",
+	"params":          "slash: allow",
+	"each":            "slash: allow",
+	"parallel":        "parallel: 100%",
+	"resource_queue":  "resource_queue: 10000",
+}
+
 func noteChanges(t *kv.Tx, key, lines string) {
 	for line := range strings.SplitSeq(lines, "\n") {
 		kind, jobKey, _ := strings.Cut(line, " ")
-		addChange(t, strings.TrimPrefix(key, changedPrefix), &orrerypb.UpgradeChange{Kind: kind, Key: jobKey})
+		change := &orrerypb.UpgradeChange{Kind: kind, Key: jobKey}
+		if kind == notes.WrittenKey {
+			change.Value = writtenByConverter[jobKey]
+		}
+		notes.Add(t, strings.TrimPrefix(key, changedPrefix), change)
 	}
 	t.Del(key)
 }
 
 func noteDroppedWrite(t *kv.Tx, key, value string) {
-	change := &orrerypb.UpgradeChange{Kind: LostWrite, AtNs: int64(peek.Number(value, droppedAt))}
+	change := &orrerypb.UpgradeChange{Kind: notes.LostWrite, AtNs: int64(peek.Number(value, droppedAt))}
 	if peek.Number(value, droppedDeleted) != 0 {
-		change.Kind = LostDelete
+		change.Kind = notes.LostDelete
 	}
-	addChange(t, strings.TrimPrefix(key, droppedPrefix), change)
+	notes.Add(t, strings.TrimPrefix(key, droppedPrefix), change)
 	t.Del(key)
 }
 
@@ -79,27 +95,17 @@ var countsByRules = map[uint64]schedule.WorkingDays{6: schedule.WeekdayStarts, 7
 
 // keepCount gives a version of a job the key working_days, from the rules number in its encoded definition. A job that
 // was to change its count next month keeps the present one: a change in the middle of a month could lose or repeat a run.
+// The key itself needs no note, because a write that leaves it out keeps it.
 func keepCount(t *kv.Tx, record *orrerypb.JobRecord, job string, today schedule.Date) {
-	rules := peek.Number(job, jobRules)
-	until := schedule.Date(peek.Number(job, jobFormerUntil))
+	count := countsByRules[peek.Number(job, jobRules)]
+	record.Job.WorkingDays = uint32(count)
 	former := peek.Number(job, jobFormerRules)
-	isPending := former != 0 && today <= until // a day later, for all time zones
-	if isPending {
-		rules = former
-	}
-	record.Job.WorkingDays = uint32(countsByRules[rules])
-	if !isPending && record.Job.WorkingDays == 0 {
+	if former == 0 || today > schedule.Date(peek.Number(job, jobFormerUntil)) { // a day later, for all time zones
 		return
 	}
-	j := load.Job(t, record.Uid)
-	if j.Version != record.Version || j.Deleted {
-		return
-	}
-	if isPending {
-		addChange(t, j.Name, &orrerypb.UpgradeChange{Kind: PendingCount, Key: "working_days"})
-	}
-	if record.Job.WorkingDays != 0 {
-		addChange(t, j.Name, &orrerypb.UpgradeChange{Kind: WrittenKey, Key: "working_days"})
+	record.Job.WorkingDays = uint32(countsByRules[former])
+	if j := load.Job(t, record.Uid); j.Version == record.Version && !j.Deleted {
+		notes.Add(t, j.Name, &orrerypb.UpgradeChange{Kind: notes.PendingCount, Key: "working_days", Value: count.String()})
 	}
 }
 

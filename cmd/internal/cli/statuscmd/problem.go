@@ -75,7 +75,7 @@ func problemAcknowledgeCommand() *cobra.Command {
 		Short: "Mark a problem as known",
 		Long: "Acknowledge problems from `problem list`. They no longer count in `status`, and are shown with your name\n" +
 			"and note. The acknowledgement ends with the problem or after a day, unless you give --for. It also covers\n" +
-			"the jobs that `status` shows below the problem.",
+			"the jobs that `status` shows below the problem. An entry upgraded:JOB cannot come back, and is deleted for good.",
 		Example: "  orrery problem acknowledge worker:branch-7 --note 'off at night' --for 2160h",
 		Args:    command.CheckArgs(cobra.MinimumNArgs(1)),
 	}, func(cmd *cobra.Command, c *client.Client, ids []string) (all error) {

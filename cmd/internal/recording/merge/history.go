@@ -205,7 +205,8 @@ func (r *Run) commitFormer(h *promise.History, from *recording.Part, first, last
 func (r *Run) commit(h *promise.History, state *store.State, from *recording.Part, last uint64) {
 	h.Opening = promise.OpeningOf(state, r.since(from.Header.At))
 	first := state.Index() + 1
-	if r.isFormer = from.Header.IsFormer(); r.isFormer {
+	r.isFormer = from.Header.IsFormer()
+	if r.isFormer {
 		r.commitFormer(h, from, first, last)
 	}
 	for i := first + uint64(len(h.Commits)); i <= last; i++ {

@@ -124,6 +124,14 @@ func (c Cluster) LastingShortfall(j job.Job) string {
 	return p.Shortfall(c.Members)
 }
 
+// AwaitsUpgrade reports whether the members that could run a job get no work until they are upgraded.
+func (c Cluster) AwaitsUpgrade(j job.Job) bool {
+	p := c.placement(j)
+	return slices.ContainsFunc(c.Members, func(m placement.Candidate) bool {
+		return placement.ObstacleOf(p, m).Kind == placement.TooOld
+	})
+}
+
 // RefusalOfUser returns a clause if a member would get the attempts of a job, and fail them because of its su. Otherwise it
 // returns "".
 func RefusalOfUser(j job.Job, m placement.Candidate) string {

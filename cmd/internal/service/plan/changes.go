@@ -42,7 +42,12 @@ func (l *List) decode(j *listedJob) change {
 	}
 	read := j.source.Read()
 	job, _ := read.Job.ToDomain(l.catalog.Config) // validated by addJob
-	return l.compare(read, job)
+	return l.compare(read, l.inherit(&read.Job, job))
+}
+
+// inherit gives j, which is converted from written, the stored values of the keys that it keeps if they are left out.
+func (l *List) inherit(written *api.Job, j job.Job) job.Job {
+	return j.Inheriting(gateway.DefinitionOf(l.existing[j.Name].view()), written.Omitted())
 }
 
 func (l *List) decodeAll(some []*listedJob) (all []change) {
@@ -78,6 +83,7 @@ func (l *List) describe(j *listedJob) api.Change {
 	if err != nil { // the cluster has changed since addJob accepted the job
 		def, _ = read.Job.ToDomain(cfg)
 	}
+	def = l.inherit(&read.Job, def)
 	ch := l.compare(read, def)
 	shown := api.Change{Name: ch.name, Action: ch.action, Fields: ch.fields, Changes: ch.values, Version: ch.version}
 	shown.KeyChanges = ch.keys

@@ -21,6 +21,7 @@ type change struct {
 	version uint64  // of the existing job, which the change requires; 0: any
 
 	tally     *orrerypb.Tally   // counters imported with a new job; nil: none
+	omitted   job.Omitted       // for a write without a version, whose job has not inherited yet
 	execution uint64            // that a retry repairs; 0: there is none
 	source    definition.Source // position in the list
 	refusal   error             // why it is not even tried; nil: it is

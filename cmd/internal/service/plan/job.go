@@ -23,9 +23,10 @@ import (
 // Job is a job that a caller has sent.
 type Job struct {
 	job.Job
-	tally  *orrerypb.Tally
-	source definition.Source
-	stored func() *orrerypb.JobView
+	tally   *orrerypb.Tally
+	omitted job.Omitted
+	source  definition.Source
+	stored  func() *orrerypb.JobView
 }
 
 // ReadJob decodes and validates a job, and warns the caller of what is probably unintended. name is its name unless the
@@ -55,6 +56,9 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 		mistakes := mistakesOf(read, problemsOf(members, &read.Job, k.Config, err))
 		return j, invalidJob(read.Job.Name, errors.New(read.RespellError(err)), check.FieldOf(err), mistakes)
 	}
+	// This is for the warnings. The leader inherits again, from the job that the write replaces.
+	j.omitted = read.Job.Omitted()
+	j.Job = j.Inheriting(gateway.DefinitionOf(j.stored()), j.omitted)
 	c.Warn(j.Name, slices.Concat(
 		read.RespellAll(warnings), useWarnings(k, j.Job),
 		agenda.WaitWarnings(c, j.Job, k.Config), agenda.PauseWarnings(k, j.Job),
@@ -109,6 +113,7 @@ func (j Job) Put(
 		CheckVersion: version,
 		RunOnCreate:  run,
 		Tally:        j.tally,
+		Omitted:      uint32(j.omitted),
 	}
 	switch {
 	case invalid != nil && j.Name == "":

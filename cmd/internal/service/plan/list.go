@@ -204,7 +204,7 @@ func (l *List) addJob(read *definition.Definition, position int) error {
 		if err != nil {
 			return err
 		}
-		l.readErr = l.repeats.addEdit(l.existing[job.Name].view(), job, l.catalog.Config)
+		l.readErr = l.repeats.addEdit(l.existing[job.Name].view(), l.inherit(&read.Job, job), l.catalog.Config)
 		if l.readErr != nil {
 			return l.readErr
 		}

@@ -107,6 +107,7 @@ func (r *restorer) decode(element json.RawMessage) (change, error) {
 		action:   api.ActionUpdate,
 		job:      job,
 		tally:    tallyOf(&j),
+		omitted:  j.Omitted(),
 		warnings: append(notes, ignored(unknown)...),
 	}, nil
 }

@@ -65,6 +65,7 @@ func (ch change) write(c *gateway.Client) (gateway.Written, error) {
 		Job:          wire.FromJob(ch.job),
 		CheckVersion: ch.version,
 		Tally:        ch.tally,
+		Omitted:      uint32(ch.omitted),
 	})
 }
 

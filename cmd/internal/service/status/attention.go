@@ -37,19 +37,20 @@ const (
 // concern is a reason why a job needs attention, before it is worded.
 type concern struct {
 	*orrerypb.Concern
-	why          string   // what only the leader knows: the wait, or the error
-	advice       string   // for a wait; "": the usual
-	open         bool     // its execution has not ended
-	noMember     bool     // it is about a due time that found no member
-	receivers    []string // that do not take its notifications, if the caller may know them
-	ownWebhook   bool
-	acknowledged *orrerypb.Acknowledgement // nil: it is not
-	stranded     []*concern                // others with the same cure
-	folded       bool                      // it is among the stranded of another
-	under        string                    // the id of the finding that it is below; "": it is an entry by itself
-	absent       string                    // the member that its pod waits for
-	unwatched    bool                      // it is about triggers that no member could watch
-	sighted      bool                      // its start is when a leader first saw it
+	why           string   // what only the leader knows: the wait, or the error
+	advice        string   // for a wait; "": the usual
+	open          bool     // its execution has not ended
+	awaitsUpgrade bool     // a member could run its job, but has an earlier release
+	noMember      bool     // it is about a due time that found no member
+	receivers     []string // that do not take its notifications, if the caller may know them
+	ownWebhook    bool
+	acknowledged  *orrerypb.Acknowledgement // nil: it is not
+	stranded      []*concern                // others with the same cure
+	folded        bool                      // it is among the stranded of another
+	under         string                    // the id of the finding that it is below; "": it is an entry by itself
+	absent        string                    // the member that its pod waits for
+	unwatched     bool                      // it is about triggers that no member could watch
+	sighted       bool                      // its start is when a leader first saw it
 }
 
 // focus says which jobs a survey is about. The zero value is all jobs, in full detail.
@@ -238,6 +239,7 @@ func (s *survey) confirm(k *concern) bool {
 		return false // it was deleted since
 	}
 	job := gateway.DefinitionOf(view)
+	k.awaitsUpgrade = cluster.AwaitsUpgrade(job)
 	if k.Kind == attention.Unplaced {
 		k.why = cmp.Or(cluster.WaitOf(job).Shortfall, cluster.OnlySick(job))
 		if k.why != "" {

@@ -392,6 +392,8 @@ func cureOf(k *concern) api.Cure {
 	case k.Kind == attention.Notification:
 		test := append([]string{"notify", "test"}, k.receivers...)
 		return cure(api.CureInspect, k.Job, 0, "repair the receiver, and test it", test...)
+	case k.Kind == attention.Unplaced && k.awaitsUpgrade:
+		return inspect(k.Job, "upgrade a member that can run it")
 	case k.Kind == attention.Unplaced:
 		return edit("start a member that can run it, or edit the job")
 	case k.Kind == attention.Waiting:

@@ -34,7 +34,7 @@ func describeChange(c *orrerypb.UpgradeChange) string {
 	at := wire.Time(c.AtNs).UTC().Format(time.RFC3339)
 	switch c.Kind {
 	case store.UpgradeWrittenKey:
-		return "it has written " + c.Key + " to keep the meaning: copy that to the job's file, which would remove it"
+		return "it has written " + c.Value + " to keep the meaning, so copy that from orrery job export to the job's file"
 	case store.UpgradeLimit:
 		return c.Key + " now holds during an outage, so a member that is cut off kills the attempts that count against it"
 	case store.UpgradeOutput:
@@ -44,8 +44,8 @@ func describeChange(c *orrerypb.UpgradeChange) string {
 	case store.UpgradeElsewhere:
 		return "the executor elsewhere is built in and runs nothing, so its plugin needs another name"
 	case store.UpgradePendingCount:
-		return "W keeps counting as for this month's due time, but was to count in another way afterwards: " +
-			"compare the values of working_days, and change it when the month has ended"
+		return "W keeps counting as it does this month, but was to change afterwards, so write working_days: " + c.Value +
+			" when the month has ended"
 	case store.UpgradeLostWrite:
 		return "release 1.0.0 has lost the write of " + at
 	case store.UpgradeLostDelete:

@@ -128,7 +128,8 @@ func (c *cluster) putPast() (history string) {
 		c.ended("past")
 	}
 	c.eventually("three runs have ended", func() error {
-		if history = c.executions("past"); strings.Count(history, " succeeded ") != 3 {
+		history = c.executions("past")
+		if strings.Count(history, " succeeded ") != 3 {
 			return fmt.Errorf("the history is %s", history)
 		}
 		return nil
