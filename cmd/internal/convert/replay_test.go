@@ -144,7 +144,7 @@ func TestAWriteCannotSilentlyUndoTheConversion(t *testing.T) {
 		problem := &orrerypb.AcknowledgeProblem{Id: "upgraded:" + name, ForNs: int64(span)}
 		return apply(&orrerypb.Command{Body: &orrerypb.Command_AcknowledgeProblem{AcknowledgeProblem: problem}})
 	}
-	written := map[string]string{"locked": "resource_queue: 10000", "renamed": "slash: allow"}
+	written := map[string]string{"closing": "working_days: weekday_starts", "locked": "resource_queue: 10000", "renamed": "slash: allow"}
 	def, _ := state.InForce("locked")
 	if a := apply(&orrerypb.Command{Body: &orrerypb.Command_SetEnabled{SetEnabled: &orrerypb.SetEnabled{Name: "locked", Base: def.Base()}}}); !a.Changed {
 		t.Fatalf("disable a job, which settles nothing: %v", a)
@@ -155,6 +155,7 @@ func TestAWriteCannotSilentlyUndoTheConversion(t *testing.T) {
 		t.Fatalf("rename a job, which settles nothing: %v", a)
 	}
 	for name, undo := range map[string]func(*orrerypb.Job){
+		"closing": func(j *orrerypb.Job) { j.WorkingDays = 0 },
 		"locked":  func(j *orrerypb.Job) { j.ResourceQueue = 0 },
 		"renamed": func(j *orrerypb.Job) { j.Params["repo"].Slash = 0 },
 	} {

@@ -95,17 +95,25 @@ var countsByRules = map[uint64]schedule.WorkingDays{6: schedule.WeekdayStarts, 7
 
 // keepCount gives a version of a job the key working_days, from the rules number in its encoded definition. A job that
 // was to change its count next month keeps the present one: a change in the middle of a month could lose or repeat a run.
-// The key itself needs no note, because a write that leaves it out keeps it.
 func keepCount(t *kv.Tx, record *orrerypb.JobRecord, job string, today schedule.Date) {
-	count := countsByRules[peek.Number(job, jobRules)]
-	record.Job.WorkingDays = uint32(count)
-	former := peek.Number(job, jobFormerRules)
-	if former == 0 || today > schedule.Date(peek.Number(job, jobFormerUntil)) { // a day later, for all time zones
+	planned := countsByRules[peek.Number(job, jobRules)]
+	kept, former := planned, peek.Number(job, jobFormerRules)
+	isPending := former != 0 && today <= schedule.Date(peek.Number(job, jobFormerUntil)) // a day later, for all time zones
+	if isPending {
+		kept = countsByRules[former]
+	}
+	record.Job.WorkingDays = uint32(kept)
+	if !isPending && kept == schedule.WorkingDates {
 		return
 	}
-	record.Job.WorkingDays = uint32(countsByRules[former])
-	if j := load.Job(t, record.Uid); j.Version == record.Version && !j.Deleted {
-		notes.Add(t, j.Name, &orrerypb.UpgradeChange{Kind: notes.PendingCount, Key: "working_days", Value: count.String()})
+	j := load.Job(t, record.Uid)
+	if j.Version != record.Version || j.Deleted {
+		return
+	}
+	if isPending {
+		notes.Add(t, j.Name, &orrerypb.UpgradeChange{Kind: notes.PendingCount, Key: "working_days", Value: planned.String()})
+	} else {
+		notes.Add(t, j.Name, &orrerypb.UpgradeChange{Kind: notes.WrittenKey, Key: "working_days", Value: "working_days: " + kept.String()})
 	}
 }
 

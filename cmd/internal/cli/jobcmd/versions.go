@@ -23,6 +23,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 func versionsCommand() *cobra.Command {
@@ -125,6 +126,7 @@ func restoreCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		v.Job.WorkingDays = cmp.Or(v.Job.WorkingDays, schedule.WorkingDates.String()) // left out, the current value would stay
 		return definitions.Apply(cmd, c, out, api.Declaration{Jobs: []api.Job{v.Job}})
 	})
 	out.AddTo(cmd, false)

@@ -277,7 +277,7 @@ func (r *Reporter) AcknowledgeProblem(c *gateway.Client, id string, request api.
 		return f, err
 	}
 	known, err := c.KnownProblems()
-	if a := known[id].GetAcknowledgement(); a != nil && c.Sees(a.Scope) {
+	if a := known[id].GetAcknowledgement(); a.GetUntilNs() != 0 && c.Sees(a.Scope) { // a sighting has an empty one
 		f.Acknowledged = fromAcknowledgement(a)
 	}
 	return f, err
