@@ -75,5 +75,9 @@ func (m *member) SaveRecording(ctx context.Context, w io.Writer, masked bool) er
 	if err := m.recorder.Flush(); err != nil {
 		return check.Errorf(check.Unavailable, "recording has stopped: %v", err)
 	}
-	return m.recording.Save(ctx, w, masked)
+	var mask *recording.Mask
+	if masked {
+		mask = recording.NewMask(m.vault.MaskKey())
+	}
+	return m.recording.Save(ctx, w, mask)
 }

@@ -21,8 +21,8 @@ type reader struct {
 	layout *layout // nil means this build's
 	seen   []reflect.Value
 	ports  map[reflect.Type]any // nil leaves ports unset
-	masks  bool                 // mask sensitive text in place
-	masker masker               // masks the current field; nil leaves it unchanged
+	mask   *Mask                // masks the texts in place; nil: they stay
+	field  *treatment           // of the current field; nil: the value is in none
 	key    string               // the current value's key, if the field is a map
 }
 
@@ -71,8 +71,8 @@ func (r *reader) text() string { return string(r.bytes(r.number())) }
 // maskedBytes reads n bytes and masks them if required.
 func (r *reader) maskedBytes(n uint64) []byte {
 	b := r.bytes(n)
-	if r.masker != nil {
-		r.masker(r.key, b)
+	if r.field != nil {
+		r.mask.text(*r.field, r.key, b)
 	}
 	return b
 }
@@ -160,15 +160,15 @@ func (s *shape) fits(v reflect.Value) bool {
 func (r *reader) proto(s *shape) (v reflect.Value) {
 	b := r.bytes(uint64(binary.LittleEndian.Uint32(r.bytes(4))))
 	if s.goType == nil {
-		if r.masks {
+		if r.mask != nil {
 			panic(corruptError{"cannot mask " + s.short() + ", a message that this release does not have"})
 		}
 		return v
 	}
 	v = reflect.New(s.goType.Elem())
 	m := v.Interface().(proto.Message)
-	if r.masks {
-		maskProto(b, m.ProtoReflect().Descriptor())
+	if r.mask != nil {
+		r.mask.message(b, m.ProtoReflect().Descriptor())
 	}
 	if err := proto.Unmarshal(b, m); err != nil {
 		panic(corruptError{err.Error()})
@@ -251,9 +251,9 @@ func indexed(v reflect.Value, i int) reflect.Value {
 
 func (r *reader) fields(s *shape, v reflect.Value) {
 	for _, f := range s.Fields {
-		before, key := r.masker, r.key
-		if r.masks && before == nil {
-			r.masker = maskerOf(s.Name, f.Name)
+		before, key := r.field, r.key
+		if r.mask != nil {
+			r.field = new(treatmentOf(s.Name, f.Name))
 			r.key = ""
 		}
 		var to reflect.Value
@@ -262,7 +262,7 @@ func (r *reader) fields(s *shape, v reflect.Value) {
 			to = reflect.NewAt(to.Type(), unsafe.Pointer(to.UnsafeAddr())).Elem()
 		}
 		r.value(f.Type, to)
-		r.masker = before
+		r.field = before
 		r.key = key
 	}
 }
@@ -320,10 +320,12 @@ func (r *reader) pairs(s *shape, v reflect.Value) {
 	}
 	for range n {
 		key, value := r.layout.Types[s.Key].make(), r.layout.Types[s.Elem].make()
-		saved, outer := r.masker, r.key
-		r.masker = nil
+		ofValues, outer := r.field, r.key
+		if ofValues != nil {
+			r.field = new(ofValues.ofKeys())
+		}
 		r.value(s.Key, key)
-		r.masker = saved
+		r.field = ofValues
 		if key.IsValid() && key.Kind() == reflect.String {
 			r.key = key.String()
 		}

@@ -111,7 +111,7 @@ func TestCorruptionErrors(t *testing.T) {
 		if _, _, err := parts[0].Known(); err == nil || err.Error() != "the recording is damaged: "+want {
 			t.Errorf("it is known, with the error %v, want %s", err, want)
 		}
-		if err := parts[0].Copy(io.Discard, true); actor != nil &&
+		if err := parts[0].Copy(io.Discard, NewMask(nil)); actor != nil &&
 			(err == nil || err.Error() != "the recording is damaged: "+want) {
 			t.Errorf("it is masked, with the error %v, want %s", err, want)
 		}

@@ -30,7 +30,7 @@ func TestMaskKeepsLengthAndForm(t *testing.T) {
 		"naïve":                                 "xxxxxx",
 	} {
 		b := []byte(text)
-		mask(b)
+		blank(b)
 		if string(b) != want {
 			t.Errorf("%s is masked as %s, want %s", text, b, want)
 		}
@@ -39,10 +39,10 @@ func TestMaskKeepsLengthAndForm(t *testing.T) {
 
 func TestMaskCoversJobs(t *testing.T) {
 	command := func(config map[string]string, url, output, sealed string) *orrerypb.Entry {
-		job := &orrerypb.Job{
+		definition := &orrerypb.Job{
 			Name:           "backup",
 			ExecutorConfig: config,
-			Metadata:       map[string]string{"team": "a", "password": output},
+			Metadata:       map[string]string{job.ScopeKey: "a", "password": output},
 			Labels:         map[string]string{"token": output},
 			Processors:     map[string]*orrerypb.Processor{"syslog": {Config: map[string]string{"to": url}}},
 			Triggers: []*orrerypb.JobTrigger{
@@ -53,7 +53,7 @@ func TestMaskCoversJobs(t *testing.T) {
 		}
 		done := &orrerypb.FinishItem{Result: &orrerypb.Result{Output: []byte(output), Reason: "exit"}}
 		return &orrerypb.Entry{Commands: []*orrerypb.Command{
-			{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: job}}},
+			{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: definition}}},
 			{Body: &orrerypb.Command_Finish{Finish: &orrerypb.Finish{Items: []*orrerypb.FinishItem{done}}}},
 			{Body: &orrerypb.Command_PutSecret{PutSecret: &orrerypb.PutSecret{Name: "db", Sealed: []byte(sealed)}}},
 		}}
@@ -64,7 +64,7 @@ func TestMaskCoversJobs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	maskProto(b, (*orrerypb.Entry)(nil).ProtoReflect().Descriptor())
+	NewMask(nil).message(b, (*orrerypb.Entry)(nil).ProtoReflect().Descriptor())
 	got := new(orrerypb.Entry)
 	want := command(map[string]string{"command": "xx 1", "timeout": "30s"}, "http://x/x", "xxxx", "x1x")
 	if err := proto.Unmarshal(b, got); err != nil {
@@ -77,18 +77,18 @@ func TestMaskCoversJobs(t *testing.T) {
 
 // TestMaskCoversActorState checks that actor state is masked in place.
 func TestMaskCoversActorState(t *testing.T) {
-	job := func(command, to string) job.Job {
+	backup := func(command, to string) job.Job {
 		return job.Job{
 			Name:           "backup",
 			ExecutorConfig: map[string]string{"command": command, "timeout": "30s"},
-			Metadata:       map[string]string{"a": "b", "password": command},
-			Labels:         map[string]string{"timeout": "b", "token": command},
+			Metadata:       map[string]string{job.ScopeKey: "b", "password": command},
+			Labels:         map[string]string{"timeout": command},
 			Processors:     map[string]map[string]string{"syslog": {"address": to}},
 			Notify:         job.Notify{After: job.Webhook{URL: to}},
 		}
 	}
 	for _, c := range []struct{ plain, masked any }{
-		{job("rm 7", "tcp://a:2"), job("xx 1", "tcp://x:1")},
+		{backup("rm 7", "tcp://a:2"), backup("xx 1", "tcp://x:1")},
 		{execution.Result{Reason: "exit", Output: []byte("gone")}, execution.Result{Reason: "exit", Output: []byte("xxxx")}},
 		{
 			actors.SecretsRead{Ref: 7, Sealed: map[string][]byte{"db": []byte("k3y")}},
@@ -98,7 +98,7 @@ func TestMaskCoversActorState(t *testing.T) {
 		w := writer{}
 		w.value(reflect.ValueOf(c.plain))
 		got := reflect.New(reflect.TypeOf(c.plain)).Elem()
-		(&reader{in: w.out, masks: true}).value(positionOf(got), reflect.Value{})
+		(&reader{in: w.out, mask: NewMask(nil)}).value(positionOf(got), reflect.Value{})
 		(&reader{in: w.out}).value(positionOf(got), got)
 		if diff := cmp.Diff(c.masked, got.Interface()); diff != "" || w.err != nil {
 			t.Errorf("%T, %v (-want +got):\n%s", c.plain, w.err, diff)
@@ -159,7 +159,7 @@ func TestMaskedJobStaysValid(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		maskProto(b, (*orrerypb.Job)(nil).ProtoReflect().Descriptor())
+		NewMask(nil).message(b, (*orrerypb.Job)(nil).ProtoReflect().Descriptor())
 		masked := new(orrerypb.Job)
 		if err := proto.Unmarshal(b, masked); err != nil {
 			t.Fatal(err)
@@ -177,7 +177,7 @@ func TestMaskKeepsTheSecretsOfAJob(t *testing.T) {
 		`A=secret://db,B=x`, `A=a {{secret "db"}},B=x`,
 	} {
 		masked := []byte(env)
-		mask(masked)
+		blank(masked)
 		job := job.Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "x", "env": string(masked)}}
 		if got := job.SecretNames(); !slices.Equal(got, []string{"db"}) {
 			t.Errorf("%s is masked as %s, which names the secrets %q", env, masked, got)
@@ -188,7 +188,7 @@ func TestMaskKeepsTheSecretsOfAJob(t *testing.T) {
 func TestMaskCoversTheHostsOfABurst(t *testing.T) {
 	calls := &orrerypb.ExpectedCalls{Options: map[string]string{"url": "https://shop"}}
 	b, _ := proto.Marshal(calls)
-	maskProto(b, calls.ProtoReflect().Descriptor())
+	NewMask(nil).message(b, calls.ProtoReflect().Descriptor())
 	if err := proto.Unmarshal(b, calls); err != nil || calls.Options["url"] != "https://xxxx" {
 		t.Errorf("masked: %v, %v", calls, err)
 	}

@@ -159,7 +159,7 @@ func TestAMaskedRecordingDecidesTheSame_heavy(t *testing.T) {
 		for _, p := range l.Parts {
 			commands[false] += countCommands(t, p)
 			var copied bytes.Buffer
-			if err := p.Copy(&copied, true); err != nil {
+			if err := p.Copy(&copied, recording.NewMask([]byte("key"))); err != nil {
 				t.Fatal(err)
 			}
 			again, err := recording.Parse(copied.Bytes())

@@ -224,8 +224,8 @@ func startOf(path string) time.Time {
 	return h.At
 }
 
-// Save writes all parts, oldest first. Parts deleted in the meantime are omitted.
-func (r *Ring) Save(ctx context.Context, w io.Writer, masked bool) error {
+// Save writes all parts, oldest first, masked unless mask is nil. Parts deleted in the meantime are omitted.
+func (r *Ring) Save(ctx context.Context, w io.Writer, mask *Mask) error {
 	r.mu.Lock()
 	files := slices.Clone(r.files)
 	r.mu.Unlock()
@@ -237,14 +237,14 @@ func (r *Ring) Save(ctx context.Context, w io.Writer, masked bool) error {
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(ctx.Err(), copyParts(w, b, masked)); err != nil {
+		if err := errors.Join(ctx.Err(), copyParts(w, b, mask)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func copyParts(w io.Writer, b []byte, masked bool) error {
+func copyParts(w io.Writer, b []byte, mask *Mask) error {
 	parts, err := Parse(b)
 	if err != nil {
 		return nil // the agent died before it wrote the header
@@ -252,10 +252,10 @@ func copyParts(w io.Writer, b []byte, masked bool) error {
 	for _, p := range parts {
 		to := w
 		var former bytes.Buffer
-		if masked && p.Header.Layout != Layout() {
+		if mask != nil && p.Header.Layout != Layout() {
 			to = &former
 		}
-		err := p.Copy(to, masked)
+		err := p.Copy(to, mask)
 		if to == &former && err == nil {
 			_, err = former.WriteTo(w)
 		} else if to == &former {

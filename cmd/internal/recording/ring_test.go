@@ -213,7 +213,7 @@ func TestARingIsSaved(t *testing.T) {
 		t.Fatal(err)
 	}
 	var plain, masked bytes.Buffer
-	if err := errors.Join(r.Save(t.Context(), &plain, false), r.Save(t.Context(), &masked, true)); err != nil {
+	if err := errors.Join(r.Save(t.Context(), &plain, nil), r.Save(t.Context(), &masked, NewMask(nil))); err != nil {
 		t.Fatal(err)
 	}
 	if want := append(bytes.Clone(parts[0]), parts[2]...); !bytes.Equal(plain.Bytes(), want) {
@@ -225,7 +225,7 @@ func TestARingIsSaved(t *testing.T) {
 	}
 	over, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := r.Save(over, &plain, false); !errors.Is(err, context.Canceled) {
+	if err := r.Save(over, &plain, nil); !errors.Is(err, context.Canceled) {
 		t.Errorf("error %v after the context was cancelled", err)
 	}
 	for _, file := range r.files[:2] { // the first is deleted, the second is empty

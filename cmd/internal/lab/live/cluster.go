@@ -475,7 +475,7 @@ func (c *Cluster) saveRecordings(to io.Writer) error {
 			continue // it never ran, or its disk is gone
 		}
 		for _, p := range parts {
-			if err := p.Copy(to, false); err != nil {
+			if err := p.Copy(to, nil); err != nil {
 				return err
 			}
 		}
