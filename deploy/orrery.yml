@@ -18,8 +18,8 @@
 # region of this member; jobs can select it with the tag region
 #region: "global"
 
-# directory for the member's data
-#data-dir: "orrery.data"
+# directory for the member's data (default: /var/lib/orrery for root, otherwise ~/.local/state/orrery; with dkron.yml, orrery.data)
+#data-dir: ""
 
 # tag of this member, as key=value; jobs select members by their tags (reloadable)
 #tags: {role: web}
@@ -38,8 +38,8 @@
 # RPC port at which other members reach this one (default: rpc-port)
 #advertise-rpc-port: 0
 
-# address of the HTTP API; defaults to 127.0.0.1:8080 while no token is configured
-#http-addr: ":8080"
+# address of the HTTP API; with tls-http-cert-file, insecure or allow-anonymous, the default is :8080
+#http-addr: "127.0.0.1:8080"
 
 # kind of network that the gossip timeouts are tuned for: lan, wan or local
 #profile: "lan"
@@ -95,7 +95,7 @@
 
 # ---- Security. Without encrypt, an agent only starts with dev, insecure or connect
 
-# the cluster's secret, shared by all members: 16, 24 or 32 bytes in base64, as printed by orrery keygen; the gossip key and the members' certificates are derived from it
+# the cluster's secret, shared by all members: 16, 24 or 32 bytes in base64, as printed by orrery keygen; the gossip key and the members' certificates are derived from it; former secrets may follow it, separated by commas or lines, while it is being changed
 #encrypt: ""
 
 # file that contains only the value of encrypt; only the agent's user should be able to read it
@@ -104,7 +104,7 @@
 # run without a shared secret and without API tokens: anyone who reaches the ports can run commands
 #insecure: false
 
-# allow the API to listen on addresses other than loopback even if no API token is configured
+# serve the API without a token, and on all addresses, unless a token is configured: anyone who reaches it can run commands
 #allow-anonymous: false
 
 # file of CA certificates for traffic between members; replaces the certificates that are derived from encrypt (reloadable)
@@ -122,7 +122,7 @@
 # private key of tls-http-cert-file (reloadable)
 #tls-http-key-file: ""
 
-# API token to accept, as the line name:role:sha256 that orrery token create prints (reloadable)
+# API token to accept, as the line name:role:sha256 that orrery token create prints; repeatable (default: an admin token, which is written to admin-token in data-dir) (reloadable)
 #api-token: []
 
 # file of API tokens to accept, one per line, in the format of api-token (reloadable)
@@ -222,7 +222,7 @@
 # kubeconfig file whose current context is used to start the pods of jobs (default: the service account of this member's pod)
 #kubeconfig: ""
 
-# default user of jobs, as user or user:group, optionally followed by other users that jobs may select with su, comma-separated; the agent must be allowed to switch to these users
+# default user of jobs, as user or user:group, optionally followed by other users that jobs may select with su, comma-separated; the agent must be allowed to switch to these users (default: orrery-jobs if it can, otherwise its own user)
 #run-as: ""
 
 # environment variable that jobs inherit from the agent, besides PATH, HOME, LANG, TZ and the like; NAME* matches a prefix
@@ -304,6 +304,9 @@
 
 # events to notify about for jobs that do not set notify.when: failure, recovery, missed, slow or late (default: all but slow) (reloadable)
 #notify-when: []
+
+# loopback or link-local address, such as 127.0.0.1:9093, or network, that the webhooks and receivers of scopes may reach (reloadable)
+#scope-notify-allow: []
 
 # Cronitor URL to notify, such as https://cronitor.link/p/KEY; the same as the service cronitor in notify (reloadable)
 #cronitor-endpoint: ""

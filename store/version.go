@@ -32,6 +32,7 @@ const (
 	UpgradeOutput       = notes.Output
 	UpgradeParam        = notes.Param
 	UpgradeElsewhere    = notes.Elsewhere
+	UpgradeFrom         = notes.From
 	UpgradePendingCount = notes.PendingCount
 	UpgradeLostWrite    = notes.LostWrite
 	UpgradeLostDelete   = notes.LostDelete

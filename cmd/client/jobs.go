@@ -26,7 +26,8 @@ func (c *Client) Job(ctx context.Context, name string) (job Job, err error) {
 }
 
 // PutJob creates or replaces a job and returns it as stored. If its Version is not 0, as after a read, the stored
-// job must still have that version; otherwise the error is Conflict. Other read-only fields are ignored.
+// job must still have that version; otherwise the error is Conflict. Other read-only fields are ignored. Without
+// a Version, a nil Approval keeps the stored rule.
 func (c *Client) PutJob(ctx context.Context, job Job) (stored Job, err error) {
 	header := http.Header{}
 	if job.Version != 0 {
@@ -37,9 +38,13 @@ func (c *Client) PutJob(ctx context.Context, job Job) (stored Job, err error) {
 	job.ErrorCount = 0
 	job.LastSuccess = time.Time{}
 	job.LastError = time.Time{}
-	// A typed Job has no accidental keys, so the server must refuse an invalid value instead of ignoring it.
-	strict := url.Values{"strict": {"true"}}
-	put := Request{Method: http.MethodPut, Path: jobPath(job.Name), Query: strict, Header: header, Body: job}
+	put := Request{Method: http.MethodPut, Path: jobPath(job.Name), Header: header, Body: job}
+	if job.Version != 0 && job.Approval == nil { // the caller has read this version, so it means to have none
+		put.Body = struct {
+			Job
+			Approval bool `json:"approval"`
+		}{Job: job}
+	}
 	_, err = c.Do(ctx, put, &stored)
 	return stored, err
 }

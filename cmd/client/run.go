@@ -40,9 +40,8 @@ func At(t time.Time) RunOption {
 // [Key] or [At], since a booking has the date of its time.
 func Date(date string) RunOption { return func(r *runRequest) { set(r.query, "date", date) } }
 
-// Strict makes a run Invalid that would fail because only an earlier job has its list. [Params] with values implies
-// it, and a booking ignores it.
-func Strict() RunOption { return func(r *runRequest) { r.query.Set("strict", "true") } }
+// Strict changes nothing: a run that would fail because only an earlier job has its list is always Invalid.
+func Strict() RunOption { return func(*runRequest) {} }
 
 // Finish makes a run a Conflict if it would repeat work: for example, if a retry for the same date and values is under
 // way, or an earlier execution has done some of its items. A booking ignores it.
@@ -82,8 +81,6 @@ func (c *Client) Run(ctx context.Context, job string, options ...RunOption) (Run
 			return Run{}, err
 		}
 		return Run{Job: job, ID: b.Execution, Key: b.Key}, nil
-	case r.Body != nil:
-		r.Query.Set("strict", "true")
 	}
 	header, err := c.Do(ctx, r, nil)
 	if err != nil {

@@ -21,7 +21,7 @@ type Job struct {
 	ErrorCount       uint64                       `json:"error_count,omitzero"`        // read-only: number of executions that failed or were lost
 	LastSuccess      time.Time                    `json:"last_success,omitzero"`       // read-only: time of the last success
 	LastError        time.Time                    `json:"last_error,omitzero"`         // read-only: time of the last failure
-	Disabled         bool                         `json:"disabled,omitzero"`           // do not schedule the job; it can still be run manually
+	Disabled         bool                         `json:"disabled,omitzero"`           // do not schedule the job; it can still be run manually. 'job apply' without this key keeps the stored value
 	Tags             map[string]string            `json:"tags,omitzero"`               // run on members with all of these tags; 'value:n' runs on n members. Empty: on any one member
 	Metadata         map[string]string            `json:"metadata,omitzero"`           // a second set of labels, which Dkron's clients see
 	Retries          int                          `json:"retries,omitzero"`            // number of retries after a failure
@@ -77,7 +77,7 @@ type Job struct {
 	Compat           string                       `json:"compat,omitzero"`             // dkron: behave like Dkron where the two differ. Default: the cluster's setting (none, dkron)
 	Command          string                       `json:"command,omitzero"`            // command or script to run on the member
 	MemberOf         string                       `json:"member_of,omitzero"`          // a job in needs: run on the member on which that job has run
-	Approval         *ApprovalRule                `json:"approval,omitzero"`           // each execution waits until a person approves it: 'true', or these settings
+	Approval         *ApprovalRule                `json:"approval,omitzero"`           // each execution waits until a person approves it: 'true', or these settings. A write without this key keeps the stored rule, and 'false' removes it
 	Canary           []Amount                     `json:"canary,omitzero"`             // how the API returns the steps of parallel before the last
 	StopAfterPercent int                          `json:"stop_after_percent,omitzero"` // how the API returns a percentage in stop_after
 	Rules            int                          `json:"rules,omitzero"`              // 8 is accepted, and means nothing. Other numbers are refused
@@ -122,7 +122,7 @@ type Retry struct {
 // Need is a job that starts this one, or that this one waits for.
 type Need struct {
 	Job string `json:"job,omitzero"` // name of the job
-	On  string `json:"on,omitzero"`  // outcome that the job must have. An alarm or a clean-up wants 'failure_or_loss', which includes the loss of the job's member (success, failure, lost, always, failure_or_loss)
+	On  string `json:"on,omitzero"`  // outcome that the job must have. 'failure' includes the loss of the job's member, and 'failure_or_loss' is another name for it (success, failure, lost, always, failure_or_loss)
 }
 
 // Param declares a parameter of a job.
@@ -132,7 +132,7 @@ type Param struct {
 	Default *string  `json:"default,omitzero"` // without it, a value is required; '""' makes any type optional
 	From    string   `json:"from,omitzero"`    // path to the value in a call, a message, the item of each or the results of a needed job, such as 'head_commit.id' or 'import.rows'; '.' is the whole body. Default: the name
 	Secret  bool     `json:"secret,omitzero"`  // encrypt the value, and mask it wherever it is shown
-	Slash   string   `json:"slash,omitzero"`   // whether a value may have a '/' in the middle of a URL's path. Default: refuse, which fails the execution (default, allow, refuse)
+	Slash   string   `json:"slash,omitzero"`   // whether a value may have a '/' in a URL's path. Default: refuse, which fails the execution (default, allow, refuse)
 	About   string   `json:"about,omitzero"`   // description, shown in forms
 }
 

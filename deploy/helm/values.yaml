@@ -2,7 +2,7 @@
 
 image:
   repository: orrery
-  tag: latest
+  tag: 1.4.0
   pullPolicy: IfNotPresent # Always would ignore an image that was loaded onto the node
 imagePullSecrets: []
 
@@ -26,6 +26,7 @@ kubernetes:
   namespace: ""
 
 # Keys of orrery.yml for all members, such as timezone: Europe/Berlin. A change restarts the pods one at a time.
+# Servers and agents have disable-shell: true unless you set it, because a shell job could read the cluster's secret there.
 config: {}
 
 # An existing secret with the keys encrypt and api-token, or connect-token for remote workers. It is mounted at /etc/orrery.

@@ -1,7 +1,7 @@
-# Three servers, which also run the jobs. The pods need an image and a secret before they can start.
+# Three servers, which also run the jobs that need no shell. The pods need an image and a secret before they can start.
 #
 # 1. Build the image with `make image`, or with a Dockerfile FROM it that adds the programs your jobs call.
-# 2. Load it onto the nodes (kind load docker-image orrery:latest), or push it and set its name and tag under
+# 2. Load it onto the nodes (kind load docker-image orrery:1.4.0), or push it and set its name and tag under
 #    images below.
 # 3. In the root of the checkout, create the cluster secret and your API token, then deploy:
 #
@@ -18,4 +18,4 @@ labels:
   - pairs: {app.kubernetes.io/name: orrery}
     includeSelectors: true
 images:
-  - {name: orrery, newName: orrery, newTag: latest}
+  - {name: orrery, newName: orrery, newTag: 1.4.0}

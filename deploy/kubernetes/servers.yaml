@@ -27,7 +27,7 @@ spec:
       containers:
         - name: orrery
           image: orrery
-          imagePullPolicy: IfNotPresent # for the tag latest it would be Always, which ignores an image loaded onto the node
+          imagePullPolicy: IfNotPresent # Always would ignore an image that was loaded onto the node
           env:
             - {name: ORRERY_SERVER, value: "true"}
             - {name: ORRERY_BOOTSTRAP_EXPECT, value: "3"}
@@ -35,6 +35,8 @@ spec:
             - {name: ORRERY_RETRY_INTERVAL, value: 5s}
             - {name: ORRERY_ENCRYPT_FILE, value: /etc/orrery/encrypt}
             - {name: ORRERY_API_TOKEN_FILE, value: /etc/orrery/api-token}
+            - {name: ORRERY_DISABLE_SHELL, value: "true"} # a shell job could read the cluster's secret
+            - {name: ORRERY_HTTP_ADDR, value: ":8080"}
             - {name: ORRERY_HTTP_HOSTS, value: "orrery,*.svc.cluster.local"}
             - {name: ORRERY_STOP_TIMEOUT, value: 110s} # lets jobs finish, since they die with the container
             - name: ORRERY_BIND_ADDR

@@ -3,13 +3,11 @@
 package codec
 
 import (
-	slices "slices"
-
-	protowire "google.golang.org/protobuf/encoding/protowire"
-	proto "google.golang.org/protobuf/proto"
-
 	field "github.com/orrery-scheduler/orrery/internal/codec/field"
 	orrerypb "github.com/orrery-scheduler/orrery/proto/orrerypb"
+	protowire "google.golang.org/protobuf/encoding/protowire"
+	proto "google.golang.org/protobuf/proto"
+	slices "slices"
 )
 
 var unknownEntry = field.UnknownOf[orrerypb.Entry]()

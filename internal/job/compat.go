@@ -59,7 +59,8 @@ var dkronOptions = map[string]map[string]string{
 // splitAsDkron requotes a command that runs without a shell, so that it has the arguments that
 // Dkron would pass. A command that Dkron cannot split is left unchanged.
 func (j *Job) splitAsDkron() {
-	if shell, err := strconv.ParseBool(j.ExecutorConfig["shell"]); (err == nil && shell) || j.ExecutorConfig["shell"] == option.ShellScript {
+	shell := j.ExecutorConfig["shell"]
+	if on, _ := strconv.ParseBool(shell); on || shell == option.ShellScript || shell == option.DefaultShell {
 		return
 	}
 	j.ExecutorConfig["shell"] = "false"

@@ -47,8 +47,9 @@ func (w Join) MarshalText() ([]byte, error) { return joinNames.Marshal(w) }
 func (w *Join) UnmarshalText(b []byte) error { return joinNames.Unmarshal(w, b) }
 
 var needOnNames = check.Enum[NeedOn]{
-	Field: "needs.on",
-	Names: []string{"success", "failure", "lost", "always", "failure_or_loss"},
+	Field:   "needs.on",
+	Names:   []string{"success", "failure", "lost", "always"},
+	Aliases: map[string]NeedOn{"failure_or_loss": NeedFailure},
 }
 
 func (w NeedOn) String() string { return needOnNames.Text(w) }

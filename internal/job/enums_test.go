@@ -58,7 +58,7 @@ func TestEnumNames(t *testing.T) {
 	testWords(t, DeliveryAtLeastOnce)
 	testWords(t, placement.TargetsAll)
 	testWords(t, JoinAny)
-	testWords(t, NeedFailureOrLoss)
+	testWords(t, NeedAlways)
 	testWords(t, RetryOnLost)
 	testWords(t, RetryDifferent)
 	testWords(t, NotifyNever)
@@ -125,7 +125,7 @@ func TestANeedForAFailureOrALoss(t *testing.T) {
 		execution.OutcomeSucceeded: false,
 		execution.OutcomeCancelled: false,
 	} {
-		if got := NeedFailureOrLoss.Matches(outcome); got != want {
+		if got := NeedFailure.Matches(outcome); got != want {
 			t.Errorf("the outcome %v meets it: %t, want %t", outcome, got, want)
 		}
 	}

@@ -27,10 +27,9 @@ type NeedOn uint8
 
 const (
 	NeedSuccess NeedOn = iota
-	NeedFailure
+	NeedFailure        // or a loss
 	NeedLost
 	NeedAlways
-	NeedFailureOrLoss
 )
 
 // Matches reports whether a parent's outcome meets the need. Skipped and cancelled only meet NeedAlways.
@@ -39,11 +38,9 @@ func (w NeedOn) Matches(outcome execution.Outcome) bool {
 	case NeedSuccess:
 		return outcome == execution.OutcomeSucceeded
 	case NeedFailure:
-		return outcome == execution.OutcomeFailed
+		return outcome == execution.OutcomeFailed || outcome == execution.OutcomeLost
 	case NeedLost:
 		return outcome == execution.OutcomeLost
-	case NeedFailureOrLoss:
-		return outcome == execution.OutcomeFailed || outcome == execution.OutcomeLost
 	}
 	return w == NeedAlways
 }

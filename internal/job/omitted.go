@@ -7,12 +7,20 @@ type Omitted uint32
 // The keys that a write does not remove by leaving them out.
 const (
 	OmittedWorkingDays Omitted = 1 << iota
+	OmittedApproval
+	OmittedDisabled // only in a list of definitions: Dkron's routes replace that field
 )
 
 // Inheriting returns j with the values that stored has for the omitted keys. stored is zero if the job is new.
 func (j Job) Inheriting(stored Job, omitted Omitted) Job {
 	if omitted&OmittedWorkingDays != 0 {
 		j.WorkingDays = stored.WorkingDays
+	}
+	if omitted&OmittedApproval != 0 {
+		j.Approval = stored.Approval
+	}
+	if omitted&OmittedDisabled != 0 {
+		j.Disabled = stored.Disabled
 	}
 	return j
 }

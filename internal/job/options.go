@@ -137,5 +137,5 @@ func CallsWithEffect(j Job) bool {
 	if j.Executor != "http" || !known {
 		return false
 	}
-	return !slices.Contains([]string{"GET", "HEAD", "OPTIONS"}, set.Read(j.ExecutorConfig).Method("method"))
+	return !slices.Contains([]string{"GET", "HEAD", "OPTIONS"}, option.HTTPMethod(set.Read(j.ExecutorConfig)))
 }

@@ -100,7 +100,7 @@ func TestOptionWarnings(t *testing.T) {
 		},
 		{
 			Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "#!/bin/bash\ndate\nid"}},
-			"which ignores its #! line; write script in place of command",
+			"which ignores its #! line; write shell: script",
 		},
 		{
 			Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "rsync -a logs/* host:/b"}},
@@ -197,10 +197,6 @@ func TestOptionWarnings(t *testing.T) {
 			"",
 		},
 		{
-			Job{Executor: "http", ExecutorConfig: map[string]string{"url": "http://localhost", "body": "x"}},
-			"body: most servers ignore the body of a GET request",
-		},
-		{
 			Job{
 				Executor:       "http",
 				ExecutorConfig: map[string]string{"url": "http://localhost", "body": "x", "method": "post"},
@@ -258,12 +254,12 @@ func TestCommandsForAnotherInterpreter(t *testing.T) {
 		{"sed s/\r// file", "true", `control character '\r'`},
 		{"date\r\nuptime\r\n", "true", ""},
 
-		{"#!/usr/bin/env python3\nprint(1)", "", "write script in place of command"},
-		{"#!/usr/bin/env python3\nprint(1)", "true", "write script in place of command"},
-		{"#!/usr/bin/env bash\ndate", "true", "write script in place of command"},
-		{"#!/bin/bash\ndate", "true", "write script in place of command"},
-		{"#!/bin/bash -e\ndate", "true", "write script in place of command"},
-		{"#!/usr/bin/perl\nprint 1", "", "write script in place of command"},
+		{"#!/usr/bin/env python3\nprint(1)", "", "write shell: script"},
+		{"#!/usr/bin/env python3\nprint(1)", "true", "write shell: script"},
+		{"#!/usr/bin/env bash\ndate", "true", "write shell: script"},
+		{"#!/bin/bash\ndate", "true", "write shell: script"},
+		{"#!/bin/bash -e\ndate", "true", "write shell: script"},
+		{"#!/usr/bin/perl\nprint 1", "", "write shell: script"},
 		{"#!/bin/sh\ndate", "true", ""},
 		{"#!/bin/bash -e\ndate", "/bin/bash", "the options in its #! line are ignored"},
 		{"#!/bin/bash -e\nset -o pipefail", "script", ""},

@@ -261,12 +261,6 @@ func (p Param) checkDeclared(field string) error {
 	return nil
 }
 
-// mayHaveSlash reports whether p accepts a value with a /.
-func (p Param) mayHaveSlash() bool {
-	hasSlash := func(choice string) bool { return strings.Contains(choice, "/") }
-	return p.Type == ParamText && (p.Choices == nil || slices.ContainsFunc(p.Choices, hasSlash))
-}
-
 // path returns where the value of the parameter of that name is found.
 func (p Param) path(name string) string { return cmp.Or(p.From, name) }
 
@@ -292,30 +286,11 @@ func (j Job) checkParamsInOptions() error {
 
 // warnParams warns of parameters that get another value than they seem to, or none.
 func (j Job) warnParams() (all []string) {
-	for _, name := range ambiguousPathParams(j) {
-		all = append(all, "params."+name+": it is in the middle of the url's path, so a value with / fails its run; write slash: allow for values such as acme/shop, or else slash: refuse")
-	}
-	for _, name := range j.Params.Names() {
-		p := j.Params[name]
-		if p.Type == ParamText && p.Choices == nil && p.Slash != SlashAllow &&
-			option.EndsPath(j.ExecutorConfig, name) &&
-			slices.ContainsFunc(j.Triggers, func(t Trigger) bool { return t.Kind != option.TriggerFile }) {
-			all = append(all, "params."+name+": it ends the path of the url, so a caller can choose the route with a value such as 42/delete; give it a type or choices")
-		}
-		first, _, isPath := strings.Cut(p.From, ".")
-		switch {
-		case len(j.Needs) == 0:
-		case p.From == "" && name == "output":
-			all = append(all,
-				"params.output: gets what "+j.Needs[0].Job+
-					" has printed, not a value of the chain's first run; rename it, or write from: "+
-					j.Needs[0].Job+".output")
-		case isPath && first != "" && first != "output" && j.Triggers == nil &&
-			!slices.ContainsFunc(j.Needs, func(n Need) bool { return strings.HasPrefix(p.From, n.Job+".") }):
-			all = append(all,
-				"params."+name+".from: "+check.Shorten(first)+" is not in needs; if it is a result, write from: "+
-					j.Needs[0].Job+"."+check.Shorten(p.From))
-		}
+	if p, declared := j.Params[outputResult]; declared && p.From == "" && len(j.Needs) > 0 {
+		all = append(all,
+			"params.output: gets what "+j.Needs[0].Job+
+				" has printed, not a value of the chain's first run; rename it, or write from: "+
+				j.Needs[0].Job+".output")
 	}
 	if _, declared := j.Params["path"]; !declared && pathVariable.MatchString(j.ExecutorConfig["command"]) &&
 		slices.ContainsFunc(j.Triggers, func(t Trigger) bool { return t.Kind == option.TriggerFile }) {

@@ -199,7 +199,6 @@ func TestParametersThatGetAnotherValueAreWarnedOf(t *testing.T) {
 	}{
 		{chained("output", ""), "write from: load.output"},
 		{chained("output", "load.output"), ""},
-		{chained("n", "nosuch.n"), "nosuch is not in needs"},
 		{chained("n", "output.n"), ""},
 		{watching(nil), "$path is empty"},
 		{watching(Params{"path": {}}), ""},
@@ -213,9 +212,9 @@ func TestParametersThatGetAnotherValueAreWarnedOf(t *testing.T) {
 
 func TestAValueDoesNotChooseTheRoute(t *testing.T) {
 	for address, want := range map[string]string{
-		`https://h/c/{{param "v"}}/orders`:        "parameter v puts / into the middle of its path",
-		`{{secret "base"}}/c/x{{param "v"}}/?a=b`: "parameter v puts / into the middle of its path",
-		`https://h/files/{{param "v"}}?to=/x`:     "",
+		`https://h/c/{{param "v"}}/orders`:        "parameter v puts / into its path",
+		`{{secret "base"}}/c/x{{param "v"}}/?a=b`: "parameter v puts / into its path",
+		`https://h/files/{{param "v"}}?to=/x`:     "parameter v puts / into its path",
 		`https://h/c?v={{param "v"}}&to=/x`:       "",
 		`https://{{param "v"}}/orders`:            "",
 	} {
@@ -223,6 +222,20 @@ func TestAValueDoesNotChooseTheRoute(t *testing.T) {
 			option.ExecutorHTTP, valueMap{"url": address}, valueMap{"base": "https://h"}, valueMap{"v": "42/delete"},
 		)
 		wantProblem(t, err, want)
+	}
+}
+
+func TestAValueDoesNotLeaveASegmentOut(t *testing.T) {
+	for address, want := range map[string]string{
+		`https://h/customers/{{param "v"}}`:    "parameter v leaves a segment out of its path",
+		`https://h/c/{{param "v"}}/orders?a=b`: "parameter v leaves a segment out of its path",
+		`https://h/report{{param "v"}}/orders`: "",
+		`https://h/c?v={{param "v"}}`:          "",
+	} {
+		for _, value := range []string{"", "."} {
+			_, err := option.Fill(option.ExecutorHTTP, valueMap{"url": address}, nil, valueMap{"v": value})
+			wantProblem(t, err, want)
+		}
 	}
 }
 
@@ -514,43 +527,26 @@ func TestAChangedResultFailsItsRun(t *testing.T) {
 	}
 }
 
-func TestAValueThatEndsAPathIsWarnedOf(t *testing.T) {
-	for url, want := range map[string]int{
-		`http://h/c/{{param "v"}}`:        1,
-		`http://h/c/{{param "v"}}/orders`: 0,
-		`http://h/c?v={{param "v"}}`:      0,
-	} {
-		j := Job{
-			Params:         Params{"v": {Slash: SlashRefuse}},
-			Triggers:       []Trigger{{Kind: option.TriggerCall}},
-			ExecutorConfig: map[string]string{"url": url},
-		}
-		if got := j.warnParams(); len(got) != want {
-			t.Errorf("%s: %q", url, got)
-		}
-	}
-}
-
 func TestWhichValuesMayHaveASlashWithinAPath(t *testing.T) {
 	config := map[string]string{"url": `http://h/repos/{{param "v"}}/dispatches`}
 	for name, c := range map[string]struct {
-		param         Param
-		warns, passes bool
+		param  Param
+		passes bool
 	}{
-		"by default":          {warns: true},
+		"by default":          {},
 		"allowed":             {param: Param{Slash: SlashAllow}, passes: true},
 		"refused":             {param: Param{Slash: SlashRefuse}},
 		"a number":            {param: Param{Type: ParamNumber}},
 		"choices without one": {param: Param{Choices: []string{"a"}}},
-		"choices with one":    {param: Param{Choices: []string{"a/b"}}, warns: true},
+		"choices with one":    {param: Param{Choices: []string{"a/b"}}},
 	} {
 		j := Job{Params: Params{"v": c.param}, Executor: option.ExecutorHTTP, ExecutorConfig: config}
 		fill := func(value string) error {
 			_, err := option.FillAllowing(j.Executor, config, nil, map[string]string{"v": value}, SlashParams(j))
 			return err
 		}
-		if warns, err := j.warnParams() != nil, fill("acme/shop"); warns != c.warns || (err == nil) != c.passes {
-			t.Errorf("%s: warnings %q, error %v", name, j.warnParams(), err)
+		if err := fill("acme/shop"); (err == nil) != c.passes {
+			t.Errorf("%s: error %v", name, err)
 		}
 		if fill("../admin") == nil {
 			t.Errorf("%s: a value leads out of its folder", name)

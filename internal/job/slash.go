@@ -2,12 +2,9 @@ package job
 
 import (
 	"slices"
-
-	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
-// Slash says whether a parameter's value may contain a "/" when it is inserted in the middle of a URL's path. Such a
+// Slash says whether a parameter's value may contain a "/" when it is inserted into a URL's path. Such a
 // value could send the request to another route of the server.
 type Slash uint8
 
@@ -17,7 +14,7 @@ const (
 	SlashRefuse // the run fails
 )
 
-// SlashParams returns the parameters whose values may have a / anywhere in the path of the job's URL, sorted.
+// SlashParams returns the parameters whose values may have a / in the path of the job's URL, sorted.
 func SlashParams(j Job) (names []string) {
 	for name, p := range j.AllParams() {
 		if p.Slash == SlashAllow {
@@ -25,21 +22,5 @@ func SlashParams(j Job) (names []string) {
 		}
 	}
 	slices.Sort(names)
-	return names
-}
-
-// ambiguousPathParams returns the parameters that are inserted in the middle of the URL's path, may contain a "/", and
-// do not set the "slash" key to allow or refuse such a value.
-func ambiguousPathParams(j Job) (names []string) {
-	if j.ExecutorConfig["url"] == "" {
-		return nil
-	}
-	params := j.AllParams()
-	for _, name := range check.SortedKeys(params) {
-		p := params[name]
-		if p.Slash == SlashDefault && p.mayHaveSlash() && option.IsWithinPath(j.ExecutorConfig, name) {
-			names = append(names, name)
-		}
-	}
 	return names
 }

@@ -288,7 +288,7 @@ func takesPattern(words []commandWord, i int, program string, at int) bool {
 // warnCommand warns of a command that probably does not run as intended. shell is the option as
 // written.
 func warnCommand(command, shell string) string {
-	if shell == ShellScript {
+	if shell == ShellScript && Interpreter(command) != nil {
 		return "" // it may be in any language
 	}
 	words, err := shellquote.Split(command)
@@ -339,23 +339,23 @@ func warnCharacters(command string) string {
 // that runs it. An explicitly named shell, even /bin/sh, is assumed to be right.
 func warnInterpreter(command, shell string) string {
 	if name := path.Base(shell); ignoresScript(name) {
-		return fmt.Sprintf("shell: %s does not run a script that follows -c; write script in place of command, with a #! line",
+		return fmt.Sprintf("shell: %s does not run a script that follows -c; remove shell, and begin the command with a #! line",
 			name)
 	}
 	on, _ := ParseSwitch(shell)
 	first, _, _ := strings.Cut(strings.TrimSpace(command), "\n")
 	if shell != "" && !on {
 		if _, options := interpreterOf(strings.TrimPrefix(first, "#!")); options && strings.HasPrefix(first, "#!") {
-			return "command: the options in its #! line are ignored; write script in place of command and shell"
+			return "command: the options in its #! line are ignored; write shell: script"
 		}
 		return ""
 	}
 	if line, ok := strings.CutPrefix(first, "#!"); ok {
 		if program, options := interpreterOf(line); options || path.Base(program) != "sh" {
-			return "command: runs in " + DefaultShell + ", which ignores its #! line; write script in place of command"
+			return "command: runs in " + DefaultShell + ", which ignores its #! line; write shell: script"
 		}
 	}
-	syntax := bashSyntaxIn(command)
+	syntax := BashSyntaxIn(command)
 	if syntax == "" {
 		return ""
 	}
@@ -393,8 +393,8 @@ var bashWords = []string{"source", "[[", "function", "shopt", "pushd", "declare"
 // the background, and makes one word of a{b,c}.
 var bashOperator = regexp.MustCompile(`&>|\|&|<<<|^[<>]\(|^[\w./-]+(\{[\w.-]*(?:,[\w.-]*)+\})[\w./-]*$`)
 
-// bashSyntaxIn returns the first unquoted part of a command that needs bash, or "".
-func bashSyntaxIn(command string) string {
+// BashSyntaxIn returns the first unquoted part of a command that needs bash, or "".
+func BashSyntaxIn(command string) string {
 	words := splitCommand(command)
 	for i, w := range words {
 		begins := i == 0 || w.line || strings.ContainsAny(words[i-1].bare[max(0, len(words[i-1].bare)-1):], ";&|") ||

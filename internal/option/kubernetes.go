@@ -17,6 +17,20 @@ const PluginKubernetes = "kubernetes-plugin"
 // EndsWithAll is the value of ends_with for a pod that ends when all its containers have ended.
 const EndsWithAll = "all"
 
+const endsWithFirst = "first"
+
+// EndsWith returns the option ends_with of a pod. With one container, the default does not wait for those that an
+// admission webhook adds, such as the proxy of a service mesh, which never ends.
+func EndsWith(v *Values) string {
+	switch {
+	case v.Has("ends_with"):
+		return v.Word("ends_with")
+	case len(readPod(v.Text("pod")).at("spec.containers").list()) > 1:
+		return EndsWithAll
+	}
+	return endsWithFirst
+}
+
 // pullPolicies has the values of pull by Kubernetes' words for them.
 var pullPolicies = map[string]string{"IfNotPresent": "missing", "Always": "always", "Never": "never"}
 
@@ -48,11 +62,11 @@ var kubernetesSet = &Set{
 			Also:    []string{"startup_timeout", "pending_timeout"},
 		},
 		{
-			Name:    "ends_with",
-			Kind:    KindWord,
-			Words:   []string{"first", EndsWithAll},
-			Default: "first",
-			About:   "whether the first container decides the result and the others are stopped, or all must succeed, as in a Job",
+			Name:  "ends_with",
+			Kind:  KindWord,
+			Words: []string{endsWithFirst, EndsWithAll},
+			About: "whether all containers must succeed, as in a Job, or the first decides the result and the others are stopped " +
+				"(default: all if `pod` has several)",
 		},
 		{
 			Name: "pod",

@@ -11,10 +11,6 @@ import (
 func warnPod(v *Values) []string {
 	pod := readPod(v.Text("pod"))
 	all := slices.Concat(warnContainer(v), warnOverrides(v, pod.firstContainer()), warnPodPassword(pod), warnUnknownFields(pod))
-	if containers := pod.at("spec.containers"); len(containers.list()) > 1 && !v.Has("ends_with") {
-		all = append(all, containers.path()+": only the first decides the result, and the others are stopped when it "+
-			"ends; write ends_with: all to wait for them, or move sidecars to initContainers, with restartPolicy: Always")
-	}
 	if policy := pod.firstContainer().at("terminationMessagePolicy"); policy.isSet() && policy.text() != "File" {
 		all = append(all, policy.path()+": is ignored, because the termination message carries the results; remove it")
 	}

@@ -1,15 +1,30 @@
 package option
 
 import (
+	"path"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
-// ShellScript is the value of the option shell that makes the command a script, which the interpreter in its #! line runs.
+// ShellScript is the value of the option shell that makes the command a script, and the default of the key command. The
+// interpreter in its #! line runs it. Without that line, it stops at the first step or pipe that fails.
 const ShellScript = "script"
+
+// plainCommand matches a program and its arguments, in characters that no shell interprets.
+var plainCommand = regexp.MustCompile(`^[\w./-]+( +[\w./:=,@%+-]+)*\s*$`)
+
+// IsPlain reports whether a command is one step without any shell syntax, so that all shells do the same with it.
+func IsPlain(command string) bool { return plainCommand.MatchString(command) }
+
+// IsPOSIXShell reports whether a program, by name or path, reads the language of sh.
+func IsPOSIXShell(program string) bool {
+	name := path.Base(program)
+	return name != "fish" && slices.Contains(shells, name)
+}
 
 // Interpreter returns the program in the #! line of a script, followed by its arguments. It returns nil if the script has no
 // such line. Unlike Linux, it splits the arguments into words, so that `#!/bin/bash -eu -o pipefail` works.
@@ -23,10 +38,7 @@ func Interpreter(script string) []string {
 }
 
 func checkScript(script string) error {
-	if Interpreter(script) == nil {
-		return check.Fieldf("command", "expected a first line that names the interpreter, such as #!/bin/bash -euo pipefail")
-	}
-	if _, rest, _ := strings.Cut(script, "\n"); strings.TrimSpace(rest) == "" {
+	if _, rest, _ := strings.Cut(script, "\n"); strings.HasPrefix(script, "#!") && strings.TrimSpace(rest) == "" {
 		return check.Fieldf("command", "has only its #! line; in YAML, write | after the key to keep the line ends")
 	}
 	return nil

@@ -3,6 +3,7 @@ package option
 import (
 	"encoding/base64"
 	"errors"
+	"html"
 	"maps"
 	"net/url"
 	"regexp"
@@ -36,6 +37,10 @@ var (
 
 // MaxSecret is the maximum length of a secret in bytes: more than any key or certificate with its chain.
 const MaxSecret = 64 << 10
+
+// MinMasked is the minimum length in bytes for a secret, or a line of one, to be masked in output. Shorter ones occur in
+// ordinary text, which masking would make unreadable.
+const MinMasked = 6
 
 // CheckSecretName checks the name of a secret. The error has code Invalid.
 func CheckSecretName(name string) error {
@@ -171,6 +176,14 @@ func insideJSON(_, value string) string {
 	return quoted[1 : len(quoted)-1]
 }
 
+// insideXML escapes a value for use in the text or an attribute of XML.
+func insideXML(before, value string) string {
+	if strings.LastIndex(before, "<![CDATA[") > strings.LastIndex(before, "]]>") {
+		return strings.ReplaceAll(value, "]]>", "]]]]><![CDATA[>")
+	}
+	return html.EscapeString(value)
+}
+
 // SealedName returns the name under which a parameter's value is sealed. No secret has such a
 // name, so neither can be opened as the other.
 func SealedName(param string) string { return "param:" + param }
@@ -203,7 +216,7 @@ func ParamNames(values map[string]string) (names []string) {
 }
 
 // FillSecrets returns the options of an executor with references replaced by the values of
-// secrets, escaped for their context: a header, a variable, an address, JSON, a form. It does
+// secrets, escaped for their context: a header, a variable, an address, JSON, XML, a form. It does
 // not modify its arguments. The error names the option but shows no value; it has code NotFound
 // if a secret is missing.
 func FillSecrets(executor string, config, secrets map[string]string) (map[string]string, error) {
@@ -216,7 +229,7 @@ func Fill(executor string, config, secrets, params map[string]string) (map[strin
 	return FillAllowing(executor, config, secrets, params, nil)
 }
 
-// FillAllowing is Fill that lets the values of some parameters have a / anywhere in the path of an address.
+// FillAllowing is Fill that lets the values of some parameters have a / in the path of an address.
 func FillAllowing(
 	executor string, config, secrets, params map[string]string, slashParams []string,
 ) (map[string]string, error) {
@@ -243,44 +256,31 @@ func FillAllowing(
 		return nil, check.Fieldf("url", "a parameter puts .. into its path")
 	}
 	for _, name := range check.SortedKeys(params) {
-		if strings.Contains(params[name], "/") &&
-			!slices.Contains(slashParams, name) &&
-			isInnerSegment(config["url"], name, values) {
-			return nil, check.Fieldf("url", "parameter %s puts / into the middle of its path, which would choose another route; if that is meant, give it slash: allow", name)
+		if change := routeChange(config["url"], name, params[name], values); change != "" && !slices.Contains(slashParams, name) {
+			return nil, check.Fieldf("url", "parameter %s %s its path, which would choose another route; if that is meant, give it slash: allow", name, change)
 		}
 	}
 	return filled, nil
 }
 
-// isInnerSegment reports whether a parameter is in the path of an address, and another segment follows.
-func isInnerSegment(address, param string, values Lookup) bool {
-	after, _ := afterInPath(address, param, values)
-	return strings.Contains(after, "/")
-}
-
-// IsWithinPath reports whether a parameter is in the path of the option url, and another segment follows.
-func IsWithinPath(config map[string]string, param string) bool {
-	return isInnerSegment(config["url"], param, anyValue)
-}
-
-func anyValue(string) (string, error) { return "x", nil }
-
-// EndsPath reports whether a parameter is in the last segment of the option url, where a value may add segments.
-func EndsPath(config map[string]string, param string) bool {
-	after, found := afterInPath(config["url"], param, anyValue)
-	return found && !strings.Contains(after, "/")
-}
-
-// afterInPath returns what follows a parameter in the path of an address. Other values count, since one of them may be
-// the beginning of the address.
-func afterInPath(address, param string, values Lookup) (after string, found bool) {
+// routeChange says how the value of a parameter changes the segments of an address's path, or returns "". Other values
+// count, since one of them may be the beginning of the address.
+func routeChange(address, param, value string, values Lookup) string {
+	hasSlash, isVoid := strings.Contains(value, "/"), value == "" || value == "."
+	if !hasSlash && !isVoid {
+		return ""
+	}
 	const mark = "\x00"
 	address = strings.ReplaceAll(address, `{{param "`+param+`"}}`, mark)
 	address, _ = fillSecrets(address, referenceWithin, values, EscapeInURL) // the caller has them all
 	address = address[:strings.IndexAny(address+"?", "?#")]
-	_, path, _ := strings.Cut(strings.Replace(address, "://", "", 1), "/")
-	_, after, found = strings.Cut(path, mark)
-	return after, found
+	switch _, path, _ := strings.Cut(strings.Replace(address, "://", "", 1), "/"); {
+	case hasSlash && strings.Contains(path, mark):
+		return "puts / into"
+	case isVoid && slices.Contains(strings.Split(path, "/"), mark):
+		return "leaves a segment out of"
+	}
+	return ""
 }
 
 // parentSegments counts the segments .. in the path of an address.
@@ -348,6 +348,8 @@ func (k Kind) fillSecrets(text string, form bool, values Lookup) (string, error)
 		return fillSecrets(text, within, values, insideJSON)
 	case form:
 		return fillSecrets(text, within, values, func(_, value string) string { return url.QueryEscape(value) })
+	case strings.HasPrefix(strings.TrimSpace(text), "<"):
+		return fillSecrets(text, within, values, insideXML)
 	}
 	return fillSecrets(text, referenceWithin, values, nil)
 }

@@ -46,6 +46,7 @@ func TestSecretsAreFilledIn(t *testing.T) {
 		},
 		"JSON":                    {ExecutorHTTP, "body", `{"k": "{{secret "pw"}}"}`, `{"k": "a\"b,C=d&e+f/g"}`},
 		"JSON that was an object": {ExecutorHTTP, "body", `{"k":"{{secret \"pw\"}}"}`, `{"k":"a\"b,C=d&e+f/g"}`},
+		"XML":                     {ExecutorHTTP, "body", `<k>{{secret "pw"}}</k>`, `<k>a&#34;b,C=d&amp;e+f/g</k>`},
 		"text":                    {ExecutorHTTP, "body", `k: {{secret "pw"}}`, `k: a"b,C=d&e+f/g`},
 		"somebody else's":         {"lua", "env", `PW={{secret "line"}}`, `PW=x`},
 

@@ -35,6 +35,7 @@ type Option struct {
 	Kind     Kind
 	Required bool
 	Default  string   // as written in a definition; "": none
+	Short    string   // the default below the executor's own key, if that is safer than Dkron's; see [FromShortSpelling]
 	Words    []string // accepted values of a KindWord
 	Schemes  []string // accepted schemes of a KindURL or KindServers; see there
 	Min, Max int      // of KindNumber; Min also of KindSize, when a job is written
@@ -282,7 +283,11 @@ func CommandLine(executor string, option func(name string) string) string {
 	}
 	var line []string
 	if executor == ExecutorHTTP {
-		line = append(line, strings.ToUpper(option("method")))
+		method := strings.ToUpper(option("method"))
+		if method == "" && option("body") != "" {
+			method = "POST"
+		}
+		line = append(line, method)
 	}
 	for _, o := range set.Options {
 		if o.Required {

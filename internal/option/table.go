@@ -57,7 +57,7 @@ var executorSets = []*Set{
 				About:    "command and arguments, split into words as a shell would",
 				Also:     []string{"cmd", "script", "exec", "run", "program"},
 			},
-			{Name: "shell", Kind: KindShell, Was: "false", About: "run the command in a shell; a path such as /bin/bash selects the shell, and `script` the interpreter in the command's #! line (default: only if the command uses shell syntax)"},
+			{Name: "shell", Kind: KindShell, Was: "false", About: "run the command in a shell; `true` is /bin/sh, a path selects another, and `script` is what the key `command` does (default: only if the command uses shell syntax)"},
 			{
 				Name:  "env",
 				Kind:  KindVariables,
@@ -119,9 +119,9 @@ var executorSets = []*Set{
 				About:    "URL to call",
 				Also:     []string{"uri", "address", "endpoint", "href", "link"},
 			},
-			{Name: "method", Kind: KindMethod, Default: "GET", About: "request method", Also: []string{"verb"}},
+			{Name: "method", Kind: KindMethod, About: "request method (default: POST with a body, otherwise GET)", Also: []string{"verb"}},
 			{Name: "headers", Kind: KindHeaders, About: `request headers`},
-			{Name: "body", About: "request body", Also: []string{"data", "payload", "content"}},
+			{Name: "body", About: "request body. JSON gets the `Content-Type` application/json, unless `headers` has one", Also: []string{"data", "payload", "content"}},
 			{
 				Name:    "timeout",
 				Kind:    KindDuration,
@@ -158,7 +158,7 @@ var executorSets = []*Set{
 				Name:    "idempotencyKey",
 				Kind:    KindWord,
 				Words:   []string{KeyOfAttempt, KeyOfExecution},
-				Default: KeyOfAttempt,
+				Default: KeyOfExecution,
 				About:   "scope of the `Idempotency-Key` header; with `execution`, retries reuse the key, so the server can deduplicate them",
 				Also:    []string{"idempotency", "idempotency_key"},
 			},
@@ -192,6 +192,13 @@ var executorSets = []*Set{
 			About:   "succeed only when a stream has stored the message; retries do not store it twice",
 			Also:    []string{"stream", "js", "ack"},
 		},
+		{
+			Name:    "mandatory",
+			Kind:    KindSwitch,
+			Default: "false",
+			Short:   "true",
+			About:   "fail if the subject has neither a stream nor a subscriber. The user must be allowed to subscribe to `_INBOX.>`",
+		},
 		{Name: "userName", About: "user to log in as", Also: []string{"user", "login"}},
 		{Name: "password", About: "password of userName", Also: []string{"pass"}},
 	}, callOptions, tlsOptions("tlsNoVerifyPeer"))},
@@ -224,8 +231,8 @@ var executorSets = []*Set{
 			{
 				Name:    "queue.durable",
 				Kind:    KindSwitch,
-				Default: "false",
-				About:   "create a durable queue, which survives a server restart. If unset, it is also durable if it already exists as durable, or if the server allows no transient queues (RabbitMQ 4.3 and later)",
+				Default: "true",
+				About:   "create a durable queue, which survives a server restart. If unset, an existing queue may also be transient",
 			},
 			{
 				Name:    "queue.auto_delete",
@@ -245,8 +252,8 @@ var executorSets = []*Set{
 				Name:    "message.delivery_mode",
 				Kind:    KindNumber,
 				Max:     2,
-				Default: "0",
-				About:   "2 stores the message on disk",
+				Default: "2",
+				About:   "2 stores the message on disk, and 1 does not",
 			},
 			{
 				Name:  "message.messageId",
@@ -364,8 +371,8 @@ func tlsOptions(noVerify string) []Option {
 	}
 }
 
-// checkArguments rejects a command that runs without a shell and has unbalanced quotes, and a script that names no
-// interpreter.
+// checkArguments rejects a command that runs without a shell and has unbalanced quotes, and a script that has only
+// its #! line.
 func checkArguments(v *Values) error {
 	if v.Shell("shell") == ShellScript {
 		return checkScript(v.Text("command"))
@@ -378,6 +385,17 @@ func checkArguments(v *Values) error {
 			cmp.Or(err, errors.New("the program name is empty")))
 	}
 	return nil
+}
+
+// HTTPMethod returns the method of an HTTP job.
+func HTTPMethod(v *Values) string {
+	switch {
+	case v.Has("method"):
+		return v.Method("method")
+	case v.Has("body"):
+		return "POST"
+	}
+	return "GET"
 }
 
 // checkSecure rejects TLS options that the address would make ineffective.

@@ -20,9 +20,6 @@ func warnShell(v *Values) []string {
 
 func warnHTTP(v *Values) []string {
 	all := []string{warnHeaders(v.Headers("headers"))}
-	if method := v.Method("method"); v.Has("body") && (method == "GET" || method == "HEAD") {
-		all = append(all, "body: most servers ignore the body of a "+method+" request; write method: POST to send it")
-	}
 	expect := v.Text("expectBody")
 	if len(expect) > 2 && strings.HasPrefix(expect, "/") && strings.HasSuffix(expect, "/") {
 		all = append(all,

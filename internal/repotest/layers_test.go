@@ -20,7 +20,7 @@ var layers = map[string][]string{
 		"requests", "notices", "archive", "audit", "auth", "secrets",
 		"pick", "field", "event", "action", "answers", "load", "spans", "facts", "defs", "values", "index", "cache",
 		"txn", "lazy",
-		"dues", "stats", "history", "limits", "alerts", "owed", "catalog", "bookings", "chains", "attempts",
+		"notes", "dues", "stats", "history", "limits", "alerts", "owed", "catalog", "bookings", "chains", "attempts",
 		"life",
 		"runs", "repairs", "starts", "edits", "retention", "upgrade",
 		"forecast", "concerns", "reads", "leader",

@@ -13,12 +13,11 @@
 package orrerypb
 
 import (
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
-
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -8846,9 +8845,10 @@ func (x *ClearHistory) GetJob() string {
 type PutSecret struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Sealed        []byte                 `protobuf:"bytes,2,opt,name=sealed,proto3" json:"sealed,omitempty"` // the encrypted value; only members can decrypt it
-	Admin         bool                   `protobuf:"varint,3,opt,name=admin,proto3" json:"admin,omitempty"`  // only for jobs that an admin wrote
-	Scope         string                 `protobuf:"bytes,4,opt,name=scope,proto3" json:"scope,omitempty"`   // "": the one that it has, or the author's home; "*": none
+	Sealed        []byte                 `protobuf:"bytes,2,opt,name=sealed,proto3" json:"sealed,omitempty"`       // the encrypted value; only members can decrypt it
+	Admin         bool                   `protobuf:"varint,3,opt,name=admin,proto3" json:"admin,omitempty"`        // only for jobs that an admin wrote
+	Scope         string                 `protobuf:"bytes,4,opt,name=scope,proto3" json:"scope,omitempty"`         // "": the one that it has, or the author's home; "*": none
+	Replaces      []byte                 `protobuf:"bytes,520,opt,name=replaces,proto3" json:"replaces,omitempty"` // if set, only this sealed value is replaced, by the same value under a new key
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8909,6 +8909,13 @@ func (x *PutSecret) GetScope() string {
 		return x.Scope
 	}
 	return ""
+}
+
+func (x *PutSecret) GetReplaces() []byte {
+	if x != nil {
+		return x.Replaces
+	}
+	return nil
 }
 
 type RemoveSecret struct {
@@ -28470,12 +28477,13 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05at_ns\x18\x03 \x01(\x03R\x04atNs\x12\x14\n" +
 	"\x05value\x18\x04 \x01(\tR\x05value\" \n" +
 	"\fClearHistory\x12\x10\n" +
-	"\x03job\x18\x01 \x01(\tR\x03job\"c\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\"\x80\x01\n" +
 	"\tPutSecret\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06sealed\x18\x02 \x01(\fR\x06sealed\x12\x14\n" +
 	"\x05admin\x18\x03 \x01(\bR\x05admin\x12\x14\n" +
-	"\x05scope\x18\x04 \x01(\tR\x05scope\"8\n" +
+	"\x05scope\x18\x04 \x01(\tR\x05scope\x12\x1b\n" +
+	"\breplaces\x18\x88\x04 \x01(\fR\breplaces\"8\n" +
 	"\fRemoveSecret\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05force\x18\x02 \x01(\bR\x05force\"\xb8\x01\n" +

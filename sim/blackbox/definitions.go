@@ -163,7 +163,7 @@ func needsOf(needs []*orrerypb.Need) (all []scenario.Need) {
 	for _, n := range needs {
 		all = append(all, scenario.Need{
 			Job: n.GetJob(),
-			On:  word(n.GetOn(), scenario.OnSuccess, scenario.OnFailure, scenario.OnLoss, scenario.OnAlways, scenario.OnFailureOrLoss),
+			On:  word(n.GetOn(), scenario.OnSuccess, scenario.OnFailure, scenario.OnLoss, scenario.OnAlways),
 		})
 	}
 	return all

@@ -242,11 +242,9 @@ func satisfies(on job.NeedOn, outcome execution.Outcome) bool {
 	case job.NeedSuccess:
 		return outcome == execution.OutcomeSucceeded
 	case job.NeedFailure:
-		return outcome == execution.OutcomeFailed
+		return outcome == execution.OutcomeFailed || outcome == execution.OutcomeLost
 	case job.NeedLost:
 		return outcome == execution.OutcomeLost
-	case job.NeedFailureOrLoss:
-		return outcome == execution.OutcomeFailed || outcome == execution.OutcomeLost
 	}
 	return true
 }

@@ -144,11 +144,9 @@ const (
 	OnFailure Condition = "failure"
 	OnAlways  Condition = "always"
 	OnLoss    Condition = "lost"
-
-	OnFailureOrLoss Condition = "failure-or-loss"
 )
 
-var conditions = vocabulary[Condition]{kind: "outcome", words: []Condition{OnSuccess, OnFailure, OnAlways, OnLoss, OnFailureOrLoss}}
+var conditions = vocabulary[Condition]{kind: "outcome", words: []Condition{OnSuccess, OnFailure, OnAlways, OnLoss}}
 
 // Join says whether all parents or any of them must have ended as needed.
 type Join string

@@ -284,8 +284,6 @@ var (
 		scenario.OnFailure: job.NeedFailure,
 		scenario.OnLoss:    job.NeedLost,
 		scenario.OnAlways:  job.NeedAlways,
-
-		scenario.OnFailureOrLoss: job.NeedFailureOrLoss,
 	}
 )
 

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -38,6 +39,9 @@ func (m *clusterMember) openAPI(ctx context.Context) error { return m.serveAPI(c
 func (m *clusterMember) serveAPI(ctx context.Context, b httpapi.Backend, out error) error {
 	tokens, err := tokensOf(m.cfg)
 	if err != nil {
+		return err
+	}
+	if err := m.saveAdminToken(m.cfg); err != nil {
 		return err
 	}
 	m.api = httpapi.New(b, m.apiOptions(tokens, out))
@@ -134,6 +138,24 @@ func tokensOf(c config.Config) ([]auth.Token, error) {
 		}
 	}
 	return tokens, auth.CheckTokens(tokens)
+}
+
+// saveAdminToken leaves the admin token of a configuration where the command line of this machine finds it, or removes the
+// file. It writes nothing if the file is right, so that a member with a full disk still starts.
+func (m *clusterMember) saveAdminToken(c config.Config) error {
+	path, token := filepath.Join(m.cfg.DataDir, config.AdminTokenFile), c.AdminToken()
+	saved, err := os.ReadFile(path)
+	switch {
+	case token == "" && err == nil:
+		return os.Remove(path)
+	case token == "", string(saved) == token+"\n":
+		return nil
+	}
+	if err := replaceFile(path, []byte(token+"\n")); err != nil {
+		return fmt.Errorf("write the admin token: %w", err)
+	}
+	m.log.Info("no api-token is configured, so the API takes the admin token in this file", "file", path)
+	return nil
 }
 
 // hostsOf returns the host names that the operator uses for members.

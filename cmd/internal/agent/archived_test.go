@@ -23,10 +23,10 @@ import (
 // serverAndWorker starts a cluster of the two, with an archive.
 func serverAndWorker(t *testing.T, at archive.Location) (server, worker *running) {
 	key := base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{7}, 32))
-	first := devConfig(t, "--encrypt", key)
+	first := devConfig(t, "--allow-anonymous", "--encrypt", key)
 	first.Dev = false
 	first.BootstrapExpect = 1
-	second := devConfig(t, "--encrypt", key, "--node-name", "w1", "--retry-join", first.BindAddr)
+	second := devConfig(t, "--allow-anonymous", "--encrypt", key, "--node-name", "w1", "--retry-join", first.BindAddr)
 	second.Dev = false
 	second.Server = false
 	second.BootstrapExpect = 0

@@ -153,7 +153,7 @@ func TestClearedRunsAreNotPromisedWhileTheArchiveIsOff(t *testing.T) {
 	admin, _ := withTeams(t)
 	admin.putAndRun("export", "", 1)
 	admin.must("DELETE", "/v1/jobs/export/executions", nil)
-	admin.must("DELETE", "/v1/archive?force=true", nil)
+	admin.must("DELETE", "/v1/archive", nil)
 	admin.listIs("/v1/executions?limit=5&job=export", nil, api.GapTurnedOff)
 }
 

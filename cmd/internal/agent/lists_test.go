@@ -173,7 +173,7 @@ func TestAListSaysThatItLeavesOutTheArchive(t *testing.T) {
 	ids := admin.putAndRun("export", "", 2)
 	admin.listIs("/v1/jobs/export/executions", ids[:1], api.GapNotSearched)
 	admin.flushArchive()
-	admin.must("DELETE", "/v1/archive?force=true", nil)
+	admin.must("DELETE", "/v1/archive", nil)
 	admin.listIs("/v1/jobs/export/executions?limit=5", ids[:1], api.GapTurnedOff)
 	admin.findsNo("/v1/executions/"+ids[1], "turned off")
 }

@@ -28,15 +28,19 @@ import (
 // A [clusterMember] reaches the others with these parts: its certificates, its address, gossip and the transport.
 
 func (m *clusterMember) openTrust(context.Context) (err error) {
-	m.key, err = m.cfg.Key()
+	keys, err := m.cfg.Keys()
 	if err != nil {
 		return fmt.Errorf("encrypt %w", err)
 	}
-	if m.key == nil && m.cfg.Dev && !m.cfg.Insecure {
+	var former [][]byte
+	switch {
+	case keys != nil:
+		m.key, former = keys[0], keys[1:]
+	case m.cfg.Dev && !m.cfg.Insecure:
 		m.key = make([]byte, 32)
 		rand.Read(m.key)
 	}
-	m.vault = vault.New(m.key)
+	m.vault = vault.New(m.key, former...)
 	m.trust, err = m.trustOf(m.cfg)
 	return err
 }

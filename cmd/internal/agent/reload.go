@@ -29,7 +29,7 @@ var telemetryKeys = []string{"statsd-addr", "dog-statsd-addr", "dog-statsd-tags"
 var hookKeys = []string{
 	"webhook-endpoint", "webhook-payload", "webhook-headers", "webhook-only-on-failure",
 	"pre-webhook-endpoint", "pre-webhook-payload", "pre-webhook-headers",
-	"notify", "notify-when", "cronitor-endpoint", "external-url", "cluster-name",
+	"notify", "notify-when", "scope-notify-allow", "cronitor-endpoint", "external-url", "cluster-name",
 	"mail-host", "mail-port", "mail-username", "mail-password", "mail-from", "mail-payload", "mail-subject-prefix",
 	"mail-require-tls", "mail-only-on-failure", "mail-incidents",
 }
@@ -195,6 +195,9 @@ func (m *clusterMember) prepareTokens(next config.Config) (func(), error) {
 	return func() {
 		m.web.tokens = len(tokens)
 		m.api.Auth.SetTokens(tokens)
+		if err := m.saveAdminToken(next); err != nil {
+			m.log.Warn("the command line of this machine will not find the right token", "error", err)
+		}
 	}, err
 }
 

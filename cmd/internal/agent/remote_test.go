@@ -320,7 +320,7 @@ func TestARemoteWorkerGetsSecretsAndWatchesFiles_long(t *testing.T) {
 	s = startGuarded(t, cfg)[0]
 	s.lists("alive", func(m api.Member) bool { return m.Status == api.MemberAlive })
 	runLogin()
-	s.gets("/v1/jobs/login/executions", "it was encrypted with another `encrypt` key: set it again")
+	s.gets("/v1/jobs/login/executions", "it was encrypted with another `encrypt` key: list that key")
 	s.must("PUT", "/v1/secrets/db", map[string]string{"value": "hunter3"})
 	runLogin()
 	holds("login", "hunter3/4711")

@@ -20,7 +20,7 @@ func TestAFailureReachesTheChannelOfItsScope(t *testing.T) {
 		posts <- r.URL.Path + " " + string(text)
 	}))
 	defer slack.Close()
-	r := startWith(t, agent.Options{Config: devConfig(t, "--api-token", tokenLine)}, token)
+	r := startWith(t, agent.Options{Config: devConfig(t, "--api-token", tokenLine, "--scope-notify-allow", slack.Listener.Addr().String())}, token)
 	must := func(method, path string, body any) {
 		t.Helper()
 		code, text := 0, ""

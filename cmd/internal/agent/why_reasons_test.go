@@ -338,7 +338,7 @@ func TestWhyKnowsWhatARunIsFor(t *testing.T) {
 			func(a *reasonAgent) {
 				a.stopCleanly()
 				a.cfg.Encrypt = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
-				a.cfg.Insecure = false
+				a.cfg.Insecure, a.cfg.AllowAnonymous = false, true
 				a.restart()
 				a.put("parent", `echo rows=12 >> "$ORRERY_RESULTS"`, fields{
 					"params": fields{"token": fields{"secret": true}},

@@ -3,6 +3,8 @@ package api
 import (
 	"cmp"
 	"fmt"
+	"iter"
+	"reflect"
 	"strings"
 	"time"
 
@@ -190,6 +192,20 @@ type ClusterConfig struct {
 	NotifyBefore    bool     `json:"notify_before,omitempty" doc:"call the members' webhooks when executions start"`
 	NotifyAfter     string   `json:"notify_after,omitempty" enum:"none,failure,all" doc:"call the members' webhooks after no, failed or all executions"`
 	NotifyWhen      Words    `json:"notify_when,omitempty" enum:"failure,recovery,missed,slow,late" doc:"notifications for jobs that do not set notify.when; default all but slow"`
+}
+
+var configColumns = columnsOf(reflect.TypeFor[ClusterConfig]())
+
+// With returns c with the values that other has for some settings. As in JSON, the case of a name does not matter.
+func (c ClusterConfig) With(other ClusterConfig, names iter.Seq[string]) ClusterConfig {
+	for name := range names {
+		for _, column := range configColumns {
+			if strings.EqualFold(name, column.name) {
+				reflect.ValueOf(&c).Elem().Field(column.index).Set(reflect.ValueOf(other).Field(column.index))
+			}
+		}
+	}
+	return c
 }
 
 // SettingsPlan says what a change of the settings would do that cannot simply be undone.

@@ -60,7 +60,18 @@ func (j *Job) Omitted() (omitted job.Omitted) {
 	if j.WorkingDays == "" {
 		omitted |= job.OmittedWorkingDays
 	}
+	if j.Approval == nil {
+		omitted |= job.OmittedApproval
+	}
 	return omitted
+}
+
+// OmittedInList is [Job.Omitted] for a job of a [Declaration].
+func (j *Job) OmittedInList() job.Omitted {
+	if j.Disabled || j.Enables {
+		return j.Omitted()
+	}
+	return j.Omitted() | job.OmittedDisabled
 }
 
 // withClusterCompat returns the job with the cluster's compat as its default, which determines the valid options.
@@ -146,7 +157,7 @@ func (j *Job) convert(cfg job.ClusterConfig) (job.Job, []error) {
 	w.StartsAt, w.ExpiresAt = j.StartsAt.In(zone), j.ExpiresAt.In(zone)
 	w = replaceZeroLimits(w)
 	if j.ParentJob != "" && j.Schedule != "" {
-		w.Schedule, w.Labels = "", withLabel(w.Labels, labelIdleSchedule, j.Schedule)
+		w.Schedule, w.Labels = "", withEntry(w.Labels, labelIdleSchedule, j.Schedule)
 	}
 	if inner := j.ExecutorConfig["command"]; j.Command != "" && inner != "" && inner != j.Command {
 		c.fail(check.At(
@@ -157,7 +168,7 @@ func (j *Job) convert(cfg job.ClusterConfig) (job.Job, []error) {
 		(j.Executor == "" || (j.Executor == option.ExecutorShell && j.ExecutorConfig["command"] == "")) {
 		// As in many of Dkron's examples, though Dkron itself dropped the field.
 		w.Executor = option.ExecutorShell
-		w.ExecutorConfig = map[string]string{"shell": "true"}
+		w.ExecutorConfig = map[string]string{"shell": option.ShellScript}
 		maps.Copy(w.ExecutorConfig, j.ExecutorConfig)
 		w.ExecutorConfig["command"] = j.Command
 	}
@@ -204,7 +215,7 @@ const (
 // the overlap policy is allow.
 func KeepEmptyConcurrency(w *job.Job) {
 	if w.Overlap == job.OverlapAllow {
-		w.Labels = withLabel(w.Labels, labelEmptyConcurrency, "")
+		w.Labels = withEntry(w.Labels, labelEmptyConcurrency, "")
 	}
 }
 
@@ -214,17 +225,17 @@ func HasEmptyConcurrency(w job.Job) bool {
 	return ok
 }
 
-// withLabel returns a copy of labels with one more entry.
-func withLabel(labels map[string]string, name, value string) map[string]string {
-	labels = maps.Clone(labels)
-	if labels == nil {
-		labels = map[string]string{}
+// withEntry returns a copy of labels or options with one more entry.
+func withEntry(all map[string]string, name, value string) map[string]string {
+	all = maps.Clone(all)
+	if all == nil {
+		all = map[string]string{}
 	}
-	labels[name] = value
-	return labels
+	all[name] = value
+	return all
 }
 
-// takeLabel removes a label that [withLabel] has set, and returns its value.
+// takeLabel removes a label that [withEntry] has set, and returns its value.
 func (j *Job) takeLabel(name string) (value string, ok bool) {
 	if value, ok = j.Labels[name]; ok {
 		j.Labels = maps.Clone(j.Labels)
@@ -262,11 +273,20 @@ func (c *conversion) dst(d *DST) (w schedule.DST) {
 
 func (c *conversion) days(d *Days) (w schedule.Days) {
 	if d != nil {
-		w.Only = d.Only
+		w.Only = c.selection("days.only", d.Only, "days")
 		w.Except = d.Except
 		c.enum(&w.Instead, d.Instead)
 	}
 	return w
+}
+
+// selection refuses an empty list where none means all, as a script writes it when it has found nothing.
+func (c *conversion) selection(field string, list Words, of string) []string {
+	if list != nil && len(list) == 0 {
+		c.fail(check.Fieldf(field, "is empty, which would mean all %s: leave it out if you mean that", of))
+		return nil
+	}
+	return list
 }
 
 func (c *conversion) overlap(j *Job) (w job.Overlap) {
@@ -595,6 +615,9 @@ func WithExplicitDefaults(j job.Job, cfg job.ClusterConfig) Job {
 	options, history := j.ExecutorConfig, j.History
 	j = j.WithDefaults(cfg)
 	j.ExecutorConfig = options
+	if j.Executor == option.ExecutorShell && options["shell"] == "true" && option.IsPlain(options["command"]) {
+		j.ExecutorConfig = withEntry(options, "shell", option.ShellScript) // which runs such a command in the same way
+	}
 	j.History = history
 	return FromDomain(j)
 }

@@ -433,14 +433,14 @@ func TestCommandShorthand(t *testing.T) {
 		"said twice": {
 			Command:        "echo 'a b'",
 			Executor:       "shell",
-			ExecutorConfig: api.Options{"command": "echo 'a b'", "shell": "true"},
+			ExecutorConfig: api.Options{"command": "echo 'a b'", "shell": "script"},
 		},
 	} {
 		j.Name = "x"
 		j.Schedule = "@daily"
 		got, err := j.ToDomain(job.ClusterConfig{})
 		if err != nil || got.Executor != "shell" || got.ExecutorConfig["command"] != "echo 'a b'" ||
-			got.ExecutorConfig["shell"] != "true" || got.ExecutorConfig["cwd"] != j.ExecutorConfig["cwd"] {
+			got.ExecutorConfig["shell"] != "script" || got.ExecutorConfig["cwd"] != j.ExecutorConfig["cwd"] {
 			t.Errorf("%s: %v, %v", name, got, err)
 		}
 	}

@@ -34,7 +34,7 @@ type Job struct {
 	ErrorCount     uint64            `json:"error_count" readOnly:"true" doc:"number of executions that failed or were lost"`
 	LastSuccess    Time              `json:"last_success" readOnly:"true" doc:"time of the last success"`
 	LastError      Time              `json:"last_error" readOnly:"true" doc:"time of the last failure"`
-	Disabled       bool              `json:"disabled" doc:"do not schedule the job; it can still be run manually"`
+	Disabled       bool              `json:"disabled" doc:"do not schedule the job; it can still be run manually. 'job apply' without this key keeps the stored value"`
 	Tags           map[string]string `json:"tags" nullable:"true" doc:"run on members with all of these tags; 'value:n' runs on n members. Empty: on any one member"`
 	Metadata       map[string]string `json:"metadata" nullable:"true" doc:"a second set of labels, which Dkron's clients see"`
 	Retries        int               `json:"retries" minimum:"0" doc:"number of retries after a failure"`
@@ -92,7 +92,7 @@ type Job struct {
 	Command       string            `json:"command,omitempty" writeOnly:"true" doc:"command or script to run on the member"`
 
 	MemberOf         string        `json:"member_of,omitempty" doc:"a job in needs: run on the member on which that job has run"`
-	Approval         *ApprovalRule `json:"approval,omitempty" doc:"each execution waits until a person approves it: 'true', or these settings"`
+	Approval         *ApprovalRule `json:"approval,omitempty" doc:"each execution waits until a person approves it: 'true', or these settings. A write without this key keeps the stored rule, and 'false' removes it"`
 	Canary           []Amount      `json:"canary,omitempty" doc:"how the API returns the steps of parallel before the last"`
 	StopAfterPercent int           `json:"stop_after_percent,omitempty" minimum:"0" doc:"how the API returns a percentage in stop_after"`
 	Rules            int           `json:"rules,omitempty" doc:"8 is accepted, and means nothing. Other numbers are refused"`
@@ -110,6 +110,8 @@ type Job struct {
 	Version   uint64    `json:"version,omitempty" readOnly:"true" doc:"version of the definition, also in the ETag; use it with If-Match"`
 	CreatedAt time.Time `json:"created_at,omitzero" readOnly:"true" doc:"time of creation"`
 	UpdatedAt time.Time `json:"updated_at,omitzero" readOnly:"true" doc:"time of the last change"`
+
+	Enables bool `json:"-"` // disabled was written as false, and not left out
 }
 
 // PausedNow reports whether a pause holds the job now, and not only at its next due time.
@@ -147,7 +149,7 @@ type Backoff struct {
 // Need is an edge of a chain: a job that starts this one, or that this one waits for.
 type Need struct {
 	Job string `json:"job" doc:"name of the job"`
-	On  string `json:"on,omitempty" enum:"success,failure,lost,always,failure_or_loss" doc:"outcome that the job must have. An alarm or a clean-up wants 'failure_or_loss', which includes the loss of the job's member"`
+	On  string `json:"on,omitempty" enum:"success,failure,lost,always,failure_or_loss" doc:"outcome that the job must have. 'failure' includes the loss of the job's member, and 'failure_or_loss' is another name for it"`
 }
 
 // Notify configures the webhooks of a job.
@@ -282,8 +284,6 @@ func DescribeNeeds(w job.Job) string {
 			clause += " has failed"
 		case job.NeedLost:
 			clause += " was lost"
-		case job.NeedFailureOrLoss:
-			clause += " has failed or was lost"
 		case job.NeedAlways:
 			clause += " has ended"
 		}

@@ -52,10 +52,11 @@ type Retries struct {
 	Member  string   `json:"member,omitempty" enum:"any,same,different" doc:"run the next attempt on any member, on the same one, or on a different one"`
 }
 
-// ShellAuto is the value of the key shell that leaves the option unset. Without the key, a command gets a shell.
+// ShellAuto is the value of the key shell that leaves the option unset. Without the key, a command is an
+// [option.ShellScript].
 const ShellAuto = "auto"
 
-// KeyScript is the key that stands for the key command with the shell [option.ShellScript].
+// KeyScript is another name for the key command.
 const KeyScript = "script"
 
 // CommandKeys returns the options of the executor shell that stand beside the key command: all whose names are not
@@ -83,7 +84,7 @@ func ExecutorKeys() (keys []string) {
 // leadingKeys come first in a definition: what the job is, when it runs, and what it runs.
 var leadingKeys = slices.Concat(
 	strings.Fields("name displayname description scope owner owner_email"),
-	strings.Fields("schedule timezone dst days for_date parent_job needs join wait_for triggers params each command script"),
+	strings.Fields("schedule timezone dst days for_date parent_job needs join wait_for triggers params each command"),
 	CommandKeys(), ExecutorKeys(), strings.Fields("executor executor_config retries"),
 )
 
@@ -134,6 +135,7 @@ func (j *Job) takeExecutor() Fields {
 	case j.Executor == option.ExecutorShell && options["command"] != "" && options["shell"] != ShellAuto:
 		return j.takeCommand()
 	case slices.Contains(ExecutorKeys(), j.Executor) && len(options) > 0:
+		j.ExecutorConfig = option.ToShortSpelling(j.Executor, options)
 		key := Field{j.Executor, j.orderedOptions()}
 		j.Executor = ""
 		j.ExecutorConfig = nil
@@ -146,13 +148,9 @@ func (j *Job) takeExecutor() Fields {
 func (j *Job) takeCommand() (fields Fields) {
 	j.ExecutorConfig = maps.Clone(j.ExecutorConfig)
 	switch shell, isSet := j.ExecutorConfig["shell"]; {
-	case shell == option.ShellScript:
-		fields = Fields{{KeyScript, j.ExecutorConfig["command"]}}
-		delete(j.ExecutorConfig, "command")
-		delete(j.ExecutorConfig, "shell")
 	case !isSet:
 		j.ExecutorConfig["shell"] = ShellAuto
-	case shell == "true":
+	case shell == option.ShellScript:
 		delete(j.ExecutorConfig, "shell")
 	}
 	for _, o := range j.orderedOptions() {

@@ -50,7 +50,7 @@ func TestReadingTheShownKeysGivesTheSameJob(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			read, _, err := definition.DecodeJob(text, isYAML)
+			read, err := definition.DecodeJob(text, isYAML)
 			if err != nil || read.Errors != nil || read.Unknown != nil {
 				t.Fatalf("%v, %+v of\n%s", err, read, text)
 			}

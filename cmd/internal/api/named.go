@@ -162,7 +162,7 @@ func (n Named) ToPause(cfg job.ClusterConfig) (pause.Pause, error) {
 		Until:       n.Until.In(zone),
 		Timezone:    n.Timezone,
 		Days:        c.days(n.Days),
-		Jobs:        n.Jobs,
+		Jobs:        c.selection("jobs", n.Jobs, "jobs"),
 		Scope:       n.Scope,
 		Members:     n.Members,
 	}

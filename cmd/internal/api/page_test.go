@@ -68,7 +68,7 @@ func TestDocTablesMatchCode_golden(t *testing.T) {
 		}
 	}
 	for field := range reflect.TypeFor[api.Job]().Fields() {
-		if name := jsonName(field); !p.documented[name] {
+		if name := jsonName(field); name != "-" && !p.documented[name] {
 			t.Errorf("docs/reference.md lacks the field %s", name)
 		}
 	}
@@ -321,7 +321,7 @@ func optionRow(o option.Option) string {
 		name += ", required"
 	}
 	if o.Default != "" {
-		fallback = "`" + o.Default + "`"
+		fallback = "`" + cmp.Or(o.Short, o.Default) + "`"
 	}
 	switch {
 	case o.Kind == option.KindSwitch: // the page explains these two types once

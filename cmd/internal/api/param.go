@@ -64,7 +64,7 @@ type Param struct {
 	Default *Scalar `json:"default,omitempty" doc:"without it, a value is required; '\"\"' makes any type optional"`
 	From    string  `json:"from,omitempty" doc:"path to the value in a call, a message, the item of each or the results of a needed job, such as 'head_commit.id' or 'import.rows'; '.' is the whole body. Default: the name"`
 	Secret  bool    `json:"secret,omitempty" doc:"encrypt the value, and mask it wherever it is shown"`
-	Slash   string  `json:"slash,omitempty" enum:"default,allow,refuse" doc:"whether a value may have a '/' in the middle of a URL's path. Default: refuse, which fails the execution"`
+	Slash   string  `json:"slash,omitempty" enum:"default,allow,refuse" doc:"whether a value may have a '/' in a URL's path. Default: refuse, which fails the execution"`
 	About   string  `json:"about,omitempty" doc:"description, shown in forms"`
 
 	Position uint32 `json:"-"` // see [Params.SetOrder]

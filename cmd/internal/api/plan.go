@@ -21,16 +21,26 @@ func (d Declaration) MarshalJSON() ([]byte, error) {
 	for i := range d.Named {
 		list = append(list, &d.Named[i])
 	}
-	if list == nil {
-		return json.Marshal(plain(d))
-	}
 	for i := range d.Jobs {
-		list = append(list, &d.Jobs[i])
+		j := listedJob{Job: &d.Jobs[i]}
+		if j.Job.Disabled || j.Enables {
+			j.Disabled = &j.Job.Disabled
+		}
+		list = append(list, j)
+	}
+	if list == nil && d.Jobs != nil {
+		list = []any{}
 	}
 	return json.Marshal(struct {
 		plain
 		Jobs []any `json:"jobs"`
 	}{plain(d), list})
+}
+
+// listedJob is a job that has the field disabled only if that was written.
+type listedJob struct {
+	*Job
+	Disabled *bool `json:"disabled,omitempty"`
 }
 
 // Plan lists the changes that a declaration would make or has made.

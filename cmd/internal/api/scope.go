@@ -17,9 +17,9 @@ const labelScopeField = "orrery/scope-field"
 
 // SetScope sets the scope of a job, and where the job shows it.
 func SetScope(w *job.Job, scope string, inMetadata bool) {
-	w.Metadata = withLabel(w.Metadata, ScopeKey, scope)
+	w.Metadata = withEntry(w.Metadata, ScopeKey, scope)
 	if !inMetadata {
-		w.Labels = withLabel(w.Labels, labelScopeField, "")
+		w.Labels = withEntry(w.Labels, labelScopeField, "")
 	}
 }
 

@@ -40,4 +40,5 @@ type SecretValue struct {
 	Value string `json:"value" doc:"up to 64 KiB; stored encrypted and never shown"`
 	Admin bool   `json:"admin,omitempty" doc:"only for jobs written by an admin of the cluster"`
 	Scope string `json:"scope,omitempty" doc:"only for the jobs of this scope; * is none. Default: as for a job"`
+	Short bool   `json:"short,omitempty" doc:"accept a value of fewer than 6 bytes, which is not masked in output"`
 }

@@ -257,6 +257,9 @@ func (w *Words) add(value any) (ok bool) {
 	switch value := value.(type) {
 	case nil:
 	case []any:
+		if *w == nil {
+			*w = Words{} // see conversion.selection
+		}
 		return !slices.ContainsFunc(value, func(item any) bool { return !w.add(item) })
 	case map[string]any:
 		for _, key := range slices.Sorted(maps.Keys(value)) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -172,5 +174,37 @@ func TestAWriteCannotSilentlyUndoTheConversion(t *testing.T) {
 		if a := put(name, undo); !a.Changed {
 			t.Errorf("the removal of the key of %s, after that: %v", name, a)
 		}
+	}
+}
+
+func TestStoredJobsKeepTheDefaultsOfTheirRelease(t *testing.T) {
+	backup, err := os.ReadFile("testdata/defaults.snapshot")
+	if err != nil {
+		t.Fatal(err)
+	}
+	state, err := ReadSnapshot(t.Context(), bytes.NewReader(backup), discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer state.Close()
+	stored := func(name string) job.Job {
+		def, _ := state.InForce(name)
+		return wire.ToJob(def.Record.Job)
+	}
+	for name, want := range map[string][2]string{
+		"pipe":    {"shell", "true"}, // which is /bin/sh
+		"get":     {"method", "GET"},
+		"pod":     {"ends_with", "first"},
+		"publish": {"mandatory", ""}, // which only the short spelling turns on
+	} {
+		if config := stored(name).ExecutorConfig; config[want[0]] != want[1] {
+			t.Errorf("%s has %v, want %q", name, config, want)
+		}
+	}
+	if slash := stored("file").Params["path"].Slash; slash != job.SlashAllow {
+		t.Errorf("the parameter that ends a path has slash: %v", slash)
+	}
+	if on := stored("alarm").Needs[0].On; on != job.NeedFailure {
+		t.Errorf("the alarm runs on: %v", on)
 	}
 }

@@ -117,10 +117,10 @@ func (*suiteMachine) pids(mark string) (pids []int) {
 
 func (m *suiteMachine) Began(fence execution.Fence) int { return len(m.pids(m.mark(fence))) }
 
-// Runs checks the command line too, as process ids are reused.
+// Runs checks the command too, as process ids are reused.
 func (m *suiteMachine) Runs(fence execution.Fence) bool {
 	for _, pid := range m.pids(m.mark(fence)) {
-		command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
+		command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/environ", pid))
 		if runs(pid) && strings.Contains(string(command), m.mark(fence)+";") {
 			return true
 		}

@@ -286,7 +286,7 @@ func TestGRPCMetadata(t *testing.T) {
 		"trace-bin":       "\x00\x01\xff",
 		"x-orrery-cause":  "mine",
 		"x-orrery-job":    "gr%C3%B6%C3%9Fe",
-		"idempotency-key": "7.0.1",
+		"idempotency-key": "7.0",
 		"x-orrery-fence":  "7",
 		"x-orrery-due":    "2026-03-01T02:00:00Z",
 	} {

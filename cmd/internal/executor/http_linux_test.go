@@ -110,7 +110,7 @@ func TestHTTPResults(t *testing.T) {
 		"everything is redirected": {
 			map[string]string{"url": "/moved", "method": "PUT", "body": "b:c", "headers": `["X-Own: a:b", "Host: me"]`},
 			"",
-			"PUT /echo host=me key=%[1]d.0.1 job=backup due=2026-03-01T02:00:00Z fence=%[1]d own=a:b: b:c",
+			"PUT /echo host=me key=%[1]d.0 job=backup due=2026-03-01T02:00:00Z fence=%[1]d own=a:b: b:c",
 		},
 		"a POST, redirected": {
 			map[string]string{"url": "/found", "method": "POST", "body": "b"}, "exit", "where a POST is not repeated",

@@ -124,6 +124,18 @@ func TestMessagesToNATS(t *testing.T) {
 			"stored 5 bytes to orders.new in stream ORDERS at " + at + ", sequence 1",
 		},
 		{
+			"mandatory, with a subscriber",
+			map[string]string{"url": at, "subject": "open.d", "mandatory": "true"},
+			"",
+			"sent 0 bytes to open.d at " + at,
+		},
+		{
+			"mandatory, without one",
+			map[string]string{"url": at, "subject": "nowhere", "mandatory": "true"},
+			"exit",
+			"send to nowhere at " + at + ": the subject has neither a stream nor a subscriber; set mandatory: false to ignore this",
+		},
+		{
 			"no stream",
 			map[string]string{"url": at, "subject": "nowhere", "jetStream": "true"},
 			"exit",

@@ -138,9 +138,9 @@ func TestMissingSecrets(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, sealed := range map[string]map[string][]byte{
-		"set it with `orrery secret set db`":                                          nil,
-		"another `encrypt` key: set it again with `orrery secret set db`":             {"db": elsewhere},
-		"restricted to jobs written by an admin: ask an admin to save this job again": {"db": {}},
+		"set it with `orrery secret set db`":                                                    nil,
+		"another `encrypt` key: list that key after the new one, or run `orrery secret set db`": {"db": elsewhere},
+		"restricted to jobs written by an admin: ask an admin to save this job again":           {"db": {}},
 	} {
 		p := shellOf(nextFence(), map[string]string{"command": "true", "env": `A={{secret "db"}}`})
 		p.Run.Secrets = sealed

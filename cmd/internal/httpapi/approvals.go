@@ -29,7 +29,7 @@ var approvalRoutes = []operation{{
 
 func decide(c *call, reject bool) error {
 	var decision api.Decision
-	if err := c.decodeExactBody(&decision); err != nil {
+	if err := c.decodeOptionalBody(&decision); err != nil {
 		return err
 	}
 	return c.reply(runs.Decide(c.client(), c.r.PathValue("id"), decision, reject))

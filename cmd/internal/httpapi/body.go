@@ -1,12 +1,12 @@
 package httpapi
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
@@ -36,40 +36,32 @@ func (c *call) rawBody() ([]byte, error) {
 	return body, err
 }
 
-// decodeBody decodes the body and warns about unknown fields.
+// decodeBody decodes the body, and refuses unknown fields.
 func (c *call) decodeBody(into any) error {
-	unknown, err := c.decodeKnown(into)
-	if len(unknown) > 0 {
-		c.warn("ignored unknown fields: " + strings.Join(unknown, ", "))
+	body, err := c.body()
+	if err != nil {
+		return err
 	}
-	return err
+	return decodeWhole(body, into)
 }
 
-// decodeExactBody decodes the body, if there is one. It refuses unknown fields, for writes that cannot be undone.
-func (c *call) decodeExactBody(into any) error {
+// decodeOptionalBody is decodeBody, if there is one.
+func (c *call) decodeOptionalBody(into any) error {
 	if c.r.ContentLength == 0 {
 		return nil
 	}
-	unknown, err := c.decodeKnown(into)
-	if len(unknown) > 0 {
-		return check.Invalidf("unknown fields: %s", strings.Join(unknown, ", "))
-	}
-	return err
+	return c.decodeBody(into)
 }
 
-func (c *call) decodeKnown(into any) (unknown []string, err error) {
-	body, err := c.body()
-	if err != nil {
-		return nil, err
-	}
+func decodeWhole(body []byte, into any) error {
 	if err := definition.CheckValues(body); err != nil {
-		return nil, check.Invalidf("Unable to parse payload: %v", err)
+		return check.Invalidf("Unable to parse payload: %v", err)
 	}
-	unknown, err = definition.Decode(body, into)
-	if err != nil {
-		return nil, check.Invalidf("Unable to parse payload: %v", err)
+	unknown, err := definition.Decode(body, into)
+	if err := cmp.Or(err, definition.UnknownFields(unknown)); err != nil {
+		return check.Invalidf("Unable to parse payload: %v", err)
 	}
-	return unknown, nil
+	return nil
 }
 
 // definitions reads a body with definitions, in JSON or YAML.

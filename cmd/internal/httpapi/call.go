@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -76,8 +75,6 @@ func (c *call) client() *gateway.Client {
 	r := gateway.Request{
 		Caller: c.who.Caller, From: cmp.Or(c.proxiedFrom(), auth.HostOf(c.r.RemoteAddr)),
 		Key: c.params.Key, Issued: c.params.Issued, Freshness: &c.freshness, Listener: listener{c},
-
-		MayBeOfDkron: !c.acceptsProblems() && !c.params.Strict && !strings.HasPrefix(c.r.UserAgent(), "orrery/"),
 	}
 	if c.op.narrows() {
 		r.Role = c.op.needs.role

@@ -9,11 +9,11 @@ import (
 func TestAKeyThatCannotVerifyIsRefused(t *testing.T) {
 	w := callWorld(t)
 	for _, key := range []string{`k\n`, " k", `a\nb`, `k\u200b`, "whsec_", "whsec_ab+", "v1,whsec_abcd", "whpk_abcd"} {
-		w.a.ask("PUT", "/v1/secrets/hook", `{"value":"`+key+`"}`, with("write")).want(400, "cannot verify the calls")
-		w.a.ask("PUT", "/v1/secrets/unused", `{"value":"`+key+`"}`, with("write")).want(200, "")
+		w.a.ask("PUT", "/v1/secrets/hook", `{"short":true,"value":"`+key+`"}`, with("write")).want(400, "cannot verify the calls")
+		w.a.ask("PUT", "/v1/secrets/unused", `{"short":true,"value":"`+key+`"}`, with("write")).want(200, "")
 	}
 	for _, key := range []string{"whsec_ab+/", "whsec_OfStripe1", "two words"} {
-		w.a.ask("PUT", "/v1/secrets/hook", `{"value":"`+key+`"}`, with("write")).want(200, "")
+		w.a.ask("PUT", "/v1/secrets/hook", `{"short":true,"value":"`+key+`"}`, with("write")).want(200, "")
 	}
 	late := jobJSON("late", "true", `"triggers":[{"call":"secret://unused"}]`)
 	w.a.ask("POST", "/v1/jobs", late, with("write")).want(400, "asymmetric")
@@ -25,7 +25,7 @@ func TestAKeyThatCannotVerifyIsRefused(t *testing.T) {
 	}
 	w.a.ask("POST", "/v1/jobs", jobJSON("early", "true", `"triggers":[{"call":"secret://unset"}]`), with("write")).
 		want(201, "")
-	w.a.ask("PUT", "/v1/secrets/unset", `{"value":"k "}`, with("write")).want(400, "early")
+	w.a.ask("PUT", "/v1/secrets/unset", `{"value":"a long key "}`, with("write")).want(400, "early")
 }
 
 func TestAnUnsignedProbeStartsNothing(t *testing.T) {

@@ -65,16 +65,12 @@ func TestErrorPrefixesMatchDkron(t *testing.T) {
 	}
 }
 
-// Writing a job to its path under another name copies it, as in Dkron.
-func TestAJobIsCopied(t *testing.T) {
+func TestTheNameOfAJobMustBeThatOfItsPath(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", jobJSON("backup", "true")).want(201, "")
 	copied := strings.Replace(w.a.ask("GET", "/v1/jobs/backup", "").body, `"name":"backup"`, `"name":"backup-2"`, 1)
-	r := w.a.ask("PUT", "/v1/jobs/backup", copied).want(201, `"id":"backup-2","name":"backup-2"`)
-	if r.header.Get("Location") != "/v1/jobs/backup-2" ||
-		!strings.Contains(r.header.Get("Warning"), "created as a copy") {
-		t.Errorf("%v", r.header)
-	}
+	w.a.ask("PUT", "/v1/jobs/backup", copied).want(400, `expected "backup", as in the path`)
+	w.a.ask("GET", "/v1/jobs/backup-2", "").want(404, "")
 	w.a.ask("GET", "/v1/jobs/backup", "").want(200, `"version":1`)
 	w.a.ask("PUT", "/v1/jobs/named-by-the-path", strings.Replace(copied, `"backup-2"`, `""`, 2)).
 		want(201, `"name":"named-by-the-path"`)

@@ -47,9 +47,10 @@ func AuditActions() map[string]string {
 
 // Operation is a row of the table.
 type Operation struct {
-	ID, Method, Path string
-	Role             access.Role
-	Public, Cluster  bool // it needs no token; it needs the role in the whole cluster
+	ID, Method, Path  string
+	Role              access.Role
+	Writes, TakesText bool // the latter: its body has no keys
+	Public, Cluster   bool // it needs no token; it needs the role in the whole cluster
 }
 
 var methods = []string{"GET", "PUT", "PATCH", "POST", "DELETE"}
@@ -58,7 +59,8 @@ var methods = []string{"GET", "PUT", "PATCH", "POST", "DELETE"}
 func Operations() (all []Operation) {
 	for _, op := range operations {
 		all = append(all, Operation{
-			op.id, op.method, op.path, op.needs.role, op.needs == public, op.needs.reach == allScopes,
+			op.id, op.method, op.path, op.needs.role, op.writes(),
+			slices.Contains([]bodyKind{bodyOutput, bodyStream, bodyHolidays}, op.body), op.needs == public, op.needs.reach == allScopes,
 		})
 	}
 	slices.SortStableFunc(all, func(x, y Operation) int {

@@ -54,7 +54,7 @@ func runItems(c *call, q wishParams) error {
 		return err
 	}
 	var request api.ItemRun
-	if err := c.decodeExactBody(&request); err != nil {
+	if err := c.decodeOptionalBody(&request); err != nil {
 		return err
 	}
 	return c.replyRepair(runs.StartItems(c.client(), c.r.PathValue("job"), request, wish))
@@ -85,7 +85,7 @@ func markItemsDone(c *call, q markDoneParams) error {
 }
 
 func (c *call) itemRepair() (request api.ItemRepair, target runs.Target, err error) {
-	if err := c.decodeExactBody(&request); err != nil {
+	if err := c.decodeOptionalBody(&request); err != nil {
 		return request, target, err
 	}
 	target, err = runs.ItemsOf(c.r.PathValue("id"), request.Items)
@@ -94,7 +94,7 @@ func (c *call) itemRepair() (request api.ItemRepair, target runs.Target, err err
 
 func cancelItems(c *call) error {
 	var request api.ItemChoice
-	if err := c.decodeExactBody(&request); err != nil {
+	if err := c.decodeOptionalBody(&request); err != nil {
 		return err
 	}
 	target, err := runs.ItemsOf(c.r.PathValue("id"), request.Items)

@@ -64,12 +64,8 @@ func TestARunWithoutItsParentsList(t *testing.T) {
 		201,
 		"",
 	)
-	w.b.ask("POST", "/v1/jobs/b/run?strict", "").want(400, "takes its items from a.ids")
+	w.b.ask("POST", "/v1/jobs/b/run", "").want(400, "takes its items from a.ids")
 	w.b.ask("GET", "/v1/executions", "").want(200, "[]")
-	released := w.b.ask("POST", "/v1/jobs/b/run", "").want(200, "")
-	if !strings.Contains(fmt.Sprint(released.header), "This execution will fail") {
-		t.Errorf("no warning in %v", released.header)
-	}
 }
 
 func TestAWaitingRunSaysWhetherItsReaderMayAnswer(t *testing.T) {

@@ -39,7 +39,7 @@ var jobWriteRoutes = []operation{{
 	method:   "PUT",
 	path:     "/v1/jobs/{job}",
 	id:       "replaceJob",
-	summary:  "create or replace a job; another name in the body creates a copy",
+	summary:  "create or replace a job",
 	needs:    writeScope,
 	common:   conditionalWrite,
 	body:     bodyJob,
@@ -115,8 +115,7 @@ type writeJobParams struct {
 	Run bool `query:"runoncreate" doc:"also run the job immediately"`
 }
 
-// writeJob creates or replaces a job: POST, PATCH and PUT are equivalent, as in Dkron. The name in the body
-// overrides that in the path, so writing a job back to its path under another name copies it.
+// writeJob creates or replaces a job: POST, PATCH and PUT are equivalent, as in Dkron.
 func writeJob(c *call, q writeJobParams) error {
 	client := c.client()
 	k, err := client.RecentCatalog()

@@ -51,7 +51,7 @@ func TestAPlanSaysWhatAnUpdateChanges(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", jobJSON("backup", "env PASSWORD=x1y2z3 true")).want(201, "")
 	plan := as[api.Plan](
-		w.a.ask("POST", "/v1/jobs:plan?next=3", "name: backup\nschdule: x\nschedule: \"30 2 * * *\"\nretries: 2\nexecutor: shell\nexecutor_config: {command: env PASSWORD=z3y2x1 true}\n").want(200, ""),
+		w.a.ask("POST", "/v1/jobs:plan?next=3", "name: backup\nschedule: \"30 2 * * *\"\nretries: 2\nexecutor: shell\nexecutor_config: {command: env PASSWORD=z3y2x1 true}\n").want(200, ""),
 	)
 	got := plan.Changes[0]
 	hidden := map[string]any{"command": "env PASSWORD=[redacted] true"}
@@ -63,19 +63,16 @@ func TestAPlanSaysWhatAnUpdateChanges(t *testing.T) {
 		got.ScheduleText != "at 02:30, UTC" || len(got.Next) != 3 {
 		t.Errorf("%+v\nwant %+v", got, want)
 	}
-	if len(got.Warnings) != 1 ||
-		got.Warnings[0] != `ignored: line 2, column 1: unknown field "schdule": did you mean schedule?` {
-		t.Errorf("warnings %q", got.Warnings)
-	}
 }
 
-// Applying its definition enables a job that a user had disabled.
-func TestPlanDetectsToggledJobs(t *testing.T) {
+func TestOnlyDisabledFalseEnablesAJobInAList(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", jobJSON("backup", "true")).want(201, "")
 	w.a.ask("POST", "/v1/jobs/backup/disable", "").want(200, "")
-	w.a.ask("POST", "/v1/jobs:plan", jobJSON("backup", "true")).want(200, `"action":"update","fields":["disabled"]`)
+	w.a.ask("POST", "/v1/jobs:plan", jobJSON("backup", "true")).want(200, `"action":"none","warnings":["disabled: is left out`)
+	w.a.ask("POST", "/v1/jobs:plan", jobJSON("backup", "true", `"disabled":false`)).want(200, `"fields":["disabled"]`)
 	w.a.ask("POST", "/v1/jobs:plan", jobJSON("backup", "true", `"disabled":true`)).want(200, `"action":"none"`)
+	w.a.ask("POST", "/v1/jobs", jobJSON("backup", "true")).want(201, `"disabled":false`) // as in Dkron
 }
 
 // Problem responses list all errors with their positions; plain text stays as in Dkron.
@@ -154,14 +151,18 @@ func TestAllErrorsAreReportedTogether(t *testing.T) {
 		)
 }
 
-func TestAWriteSaysThatItHasRemovedTheApproval(t *testing.T) {
+func TestOnlyApprovalFalseRemovesAnApproval(t *testing.T) {
 	w := newWorld(t)
 	const job = "name: pay\nschedule: '@manually'\ncommand: date\n"
 	w.a.ask("POST", "/v1/jobs", job+"approval: true\n").want(201, "")
-	for _, want := range []bool{true, false} {
-		warning := w.a.ask("POST", "/v1/jobs", job).want(201, "").header.Get("Warning")
-		if strings.Contains(warning, "approval: is removed") != want {
-			t.Errorf("warning %q", warning)
-		}
+	w.a.ask("POST", "/v1/jobs/pay/run", "").want(200, "")
+	w.b.ask("PUT", "/v1/jobs/pay", job+"owner: ann\n").want(201, `"approval":{}`)
+	w.a.ask("POST", "/v1/jobs:apply", job).want(200, "approval: is left out, so it stays")
+	w.a.ask("GET", "/v1/executions", "").want(200, `"approval":{"state":"waiting"`)
+
+	w.a.ask("POST", "/v1/jobs:plan", job+"approval: false\n").want(200, "approval: is removed")
+	warning := w.a.ask("POST", "/v1/jobs", job+"approval: false\n").want(201, "").header.Get("Warning")
+	if !strings.Contains(warning, "approval: is removed") {
+		t.Errorf("warning %q", warning)
 	}
 }

@@ -23,7 +23,7 @@ import (
 func TestJobLifecycle(t *testing.T) {
 	w := newWorld(t)
 	r := w.a.ask(
-		"POST", "/v1/jobs", jobJSON("backup", "true", `"tags":{"role":"web:1"}`, `"retries":2`, `"comand":"x"`),
+		"POST", "/v1/jobs", jobJSON("backup", "true", `"tags":{"role":"web:1"}`, `"retries":2`),
 	)
 	r.want(201, `"name":"backup"`)
 	for name, want := range map[string]string{
@@ -36,8 +36,7 @@ func TestJobLifecycle(t *testing.T) {
 			t.Errorf("%s: %q, want %q", name, r.header.Get(name), want)
 		}
 	}
-	if r.header.Get("Warning") != `299 orrery "ignored unknown fields: comand (did you mean command?)"` ||
-		r.header.Get("X-Orrery-Index") == "" {
+	if r.header.Get("X-Orrery-Index") == "" {
 		t.Errorf("headers %v", r.header)
 	}
 	created := as[api.Job](r)
@@ -695,27 +694,6 @@ func TestLimitsOfARequest(t *testing.T) {
 			part = name
 		}
 		w.a.ask("POST", "/v1/jobs/a/run", "", header).want(want, part)
-	}
-}
-
-// Unknown fields are reported at any depth.
-func TestUnknownFieldsGetAWarning(t *testing.T) {
-	w := newWorld(t)
-	for request, body := range map[string]string{
-		"PUT /v1/cluster/config": `{"oddly":"UTC"}`,
-		"POST /v1/jobs:plan":     `{"jobs":[],"oddly":true}`,
-		"POST /v1/jobs":          "name: a\noddly: x\nschedule: \"@daily\"\nexecutor: shell\nexecutor_config: {command: date}\n",
-		"PUT /v1/jobs/b":         strings.Replace(jobJSON("b", "true"), "{", `{"oddly":1,`, 1),
-	} {
-		method, path, _ := strings.Cut(request, " ")
-		r := w.a.ask(method, path, body)
-		if r.status >= 300 || !strings.Contains(strings.Join(r.header["Warning"], ""), "oddly") {
-			t.Errorf("%s: %d %s, warned of %q", request, r.status, r.body, r.header["Warning"])
-		}
-	}
-	result := lines(restoreFile(w.a, "file", "["+strings.Replace(jobJSON("c", "true"), "{", `{"oddly":1,`, 1)+"]"))
-	if !strings.Contains(result[0], "ignored unknown fields: oddly") {
-		t.Errorf("a restore returns %q", result)
 	}
 }
 

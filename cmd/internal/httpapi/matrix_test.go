@@ -270,7 +270,7 @@ var (
 
 const (
 	anItem      = `{"items":["#0"]}`
-	spareJob    = `{"name":"%-spare","scope":"$scope","schedule":"0 3 * * *","command":"say %"}`
+	spareJob    = `{"name":"%-spare","scope":"$scope","schedule":"0 3 * * *","command":"say %","disabled":false}`
 	changedJob  = `{"name":"%-spare","scope":"$scope","schedule":"0 3 * * *","command":"say changed"}`
 	aBackfill   = `{"jobs":["%-waits"],"from":"2020-01-01","to":"2020-01-01"}`
 	aBooking    = "/v1/jobs/%-job/bookings?key=%-spare&at=2100-01-01T00:00:00Z"
@@ -418,7 +418,7 @@ var cells = map[string]cell{
 	"toggleJob": {path: "/v1/jobs/%-spare/toggle", prepare: spare},
 	"enableJob": {
 		path:    "/v1/jobs/%-spare/enable",
-		prepare: applying(strings.Replace(spareJob, "{", `{"disabled":true,`, 1)),
+		prepare: applying(strings.Replace(spareJob, `"disabled":false`, `"disabled":true`, 1)),
 	},
 	"disableJob": {path: "/v1/jobs/%-spare/disable", prepare: spare},
 	"pauseJob":   {path: "/v1/jobs/%-spare/pause?until=1h", prepare: spare},

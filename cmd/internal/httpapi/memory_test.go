@@ -123,7 +123,7 @@ func TestMemoryOfHugeValues(t *testing.T) {
 		"a scope": {
 			"/v1/jobs:plan", `{"jobs":[],"scope":"` + strings.Repeat("x", size) + `"}`, "scope: 3145730 bytes",
 		},
-		"a name of a field": {"/v1/jobs:plan", `{"` + strings.Repeat("x", size) + `":1}`, `"changes":[]`},
+		"a name of a field": {"/v1/jobs:plan", `{"` + strings.Repeat("x", size) + `":1}`, "unknown fields: xxx"},
 		"a field of bulk":   {"/v1/jobs:bulk", `{"action":"run","x":` + objects + `}`, "expected at most 100000"},
 		"needs in a list":   {"/v1/jobs:plan", "[" + needs + "]", "expected at most 100000"},
 		"needs of a job":    {"/v1/jobs", needs, "expected at most 100000"},

@@ -310,10 +310,6 @@ func operationParams(op operation) (all []*huma.Param) {
 	if op.narrows() {
 		all = append(all, describeParams(typeOf[narrowParams]())...)
 	}
-	switch op.body {
-	case bodyJob, bodyJobs, bodyOptionalJobs, bodyFile:
-		all = append(all, describeParams(typeOf[strictKeys]())...)
-	}
 	for _, common := range op.common {
 		all = append(all, describeParams(common)...)
 	}

@@ -25,7 +25,7 @@ func TestParametersKeepTheirOrder(t *testing.T) {
 		{"command: \"true\"\nparams:\n  order: {}\n  email:\n  format: {default: pdf}", "order email format"},
 		{`{"command":"true","params":{"email":{},"format":{"default":"pdf"},"order":{}}}`, "email format order"},
 		{
-			`{"command":"true","params":{"format":{"default":"pdf"},"order":{},"email":{}},"unknown":1}`,
+			`{"command":"true","params":{"format":{"default":"pdf"},"order":{},"email":{}},"x-note":1}`,
 			"format order email",
 		},
 		{`{"command":"true","params":{"order":{},"format":{"default":"pdf"},"email":{}}}`, "order format email"},

@@ -20,6 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // Each parameter is declared once, as a struct field. Its type and tags define how it is parsed, checked and
@@ -31,7 +32,7 @@ import (
 //	values          like enum, but checked elsewhere
 //	default, max    for numbers and durations, whose minimum is 0
 //
-// A bool is true if it is present, unless its value is false or 0. A pointer is nil if the parameter is absent. A
+// A bool is true if it is present, unless its value is a word such as false or 0. A pointer is nil if the parameter is absent. A
 // slice is repeatable, and a map collects the parameters name[key]. A struct may embed others, and check several
 // fields together in a method validate.
 
@@ -41,7 +42,6 @@ type commonParams struct {
 	idempotent
 	consistent
 	pretty
-	strictKeys
 }
 
 type conditional struct {
@@ -61,11 +61,6 @@ type consistent struct {
 
 type pretty struct {
 	Pretty bool `query:"pretty" doc:"indent the JSON"`
-}
-
-// strictKeys declares the query parameter ?strict for the operations whose request body contains jobs.
-type strictKeys struct {
-	Strict bool `query:"strict" doc:"the client is not one of Dkron, so an edit that would repeat a date skips that due time, instead of only warning"`
 }
 
 // listParams select the order and a range of a list.
@@ -130,7 +125,13 @@ func parseNumber(name, text string, limit int) (int, error) {
 }
 
 // isSet reports whether a flag is present and not false.
-func isSet(values []string) bool { return len(values) > 0 && values[0] != "false" && values[0] != "0" }
+func isSet(values []string) bool {
+	if len(values) == 0 {
+		return false
+	}
+	on, err := option.ParseSwitch(values[0])
+	return on || err != nil
+}
 
 // handler serves an operation.
 type handler struct {
@@ -175,7 +176,8 @@ func paramsOf(t reflect.Type) (all []param) {
 	return all
 }
 
-// parseParams sets and validates the struct that into points to. It ignores undeclared parameters.
+// parseParams sets and validates the struct that into points to. It ignores undeclared parameters: see
+// [call.checkObeyable].
 func parseParams(into any, query url.Values, header http.Header) error {
 	v := reflect.ValueOf(into).Elem()
 	for _, p := range paramsOf(v.Type()) {

@@ -65,7 +65,8 @@ func pingRoutes() (all []operation) {
 }
 
 type pingParams struct {
-	RunID string `query:"rid" doc:"an id that is the same in all pings of one execution, to tell concurrent executions apart"`
+	RunID  string `query:"rid" doc:"an id that is the same in all pings of one execution, to tell concurrent executions apart"`
+	Create string `query:"create" doc:"-"` // Healthchecks' own, which its clients send; a ping creates no job
 }
 
 // ping records a ping, and logs it only if it is refused: the others are in the job's history.

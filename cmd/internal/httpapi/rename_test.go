@@ -47,7 +47,7 @@ func TestRenameWarnsOfWhatItCannotTakeAlong(t *testing.T) {
 - {name: spread, schedule: "~ ~ 1 1 *", command: say}
 - {name: remote, schedule: "0 3 1 1 *", executor: elsewhere}
 - {name: parent, schedule: "0 3 1 1 *", command: say}
-- {name: child, needs: [{job: parent}], params: {n: {from: counts.rows}}, command: say}
+- {name: child, needs: [{job: parent}], params: {n: {from: output.rows}}, command: say}
 `)
 	for job, warning := range map[string]string{
 		"spread": "due times have moved; the next is",
@@ -58,5 +58,5 @@ func TestRenameWarnsOfWhatItCannotTakeAlong(t *testing.T) {
 			t.Errorf("%s: the warning is %q", job, got)
 		}
 	}
-	w.a.ask("POST", "/v1/jobs/parent/rename?to=counts", "", boss).want(409, "params.n.from would mean another result")
+	w.a.ask("POST", "/v1/jobs/parent/rename?to=output", "", boss).want(409, "params.n.from would mean another result")
 }

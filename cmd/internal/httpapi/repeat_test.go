@@ -78,8 +78,8 @@ func TestAnEditDoesNotRepeatADate(t *testing.T) {
 		"after a try-out": {
 			before: []string{apply(at("1"))}, edits: []string{apply(at("13"))}, says: notSkipped, runs: "1 13",
 		},
-		"a client of Dkron": {edits: []string{"POST jobs " + at("13")}, says: notSkipped, runs: "6 13"},
-		"twice a day":       {edits: []string{apply(at("13,14"))}, runs: "6 13 14"},
+		"a job of Dkron": {edits: []string{"POST jobs " + at("13", `"compat":"dkron"`)}, says: notSkipped, runs: "6 13"},
+		"twice a day":    {edits: []string{apply(at("13,14"))}, runs: "6 13 14"},
 		"a holiday is removed": {
 			before: []string{apply(calendar("2000-01-01"), onSaturdays)},
 			edits:  []string{"PUT calendars/off " + calendar("12-26")}, says: skipped, runs: "6", skips: "02T00:06",

@@ -111,16 +111,15 @@ func (q wishParams) wish() (runs.Wish, error) {
 
 type runParams struct {
 	wishParams
-	Wait   time.Duration `query:"wait" max:"1h" doc:"how long to wait for the execution to end, such as 30s"`
-	Date   string        `query:"date" doc:"the date that the execution is for, such as 2027-05-06; default today, moved by for_date"`
-	Strict bool          `query:"strict" doc:"refuse values for a job without params, instead of ignoring the body; and refuse to start a job that gets its items from a parent, instead of letting it fail"`
-	At     string        `query:"at" doc:"-"`
-	Key    string        `query:"key" doc:"-"`
+	Wait time.Duration `query:"wait" max:"1h" doc:"how long to wait for the execution to end, such as 30s"`
+	Date string        `query:"date" doc:"the date that the execution is for, such as 2027-05-06; default today, moved by for_date"`
+	At   string        `query:"at" doc:"-"`
+	Key  string        `query:"key" doc:"-"`
 }
 
 // runJob starts an execution. With the parameter wait, it responds when the execution has ended or the time is up.
 func runJob(c *call, q runParams) error {
-	client, request := c.client(), runs.Request{Job: c.r.PathValue("job"), Date: q.Date, Strict: q.Strict}
+	client, request := c.client(), runs.Request{Job: c.r.PathValue("job"), Date: q.Date}
 	switch {
 	case c.delivery != nil:
 		return bookCall(c)

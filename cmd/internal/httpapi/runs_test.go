@@ -63,8 +63,9 @@ func TestWrongValuesAreRefusedAndNothingRuns(t *testing.T) {
 	wantList(t, "values", w.a.valuesOf(id), "customer=42 given", "format=pdf default", "pin=[redacted] default")
 
 	w.a.ask("POST", "/v1/jobs", jobJSON("plain", "true")).want(201, "")
+	w.a.ask("POST", "/v1/jobs/plain/run", `{"x":1}`).want(400, "has no params")
+	w.a.ask("POST", "/v1/jobs", jobJSON("plain", "true", `"compat":"dkron"`)).want(201, "")
 	w.a.ask("POST", "/v1/jobs/plain/run", "\xff not JSON").want(200, "")
-	w.a.ask("POST", "/v1/jobs/plain/run?strict", `{"x":1}`).want(400, "has no params")
 }
 
 func TestSecretValuesAreInNoAnswer(t *testing.T) {
@@ -189,7 +190,7 @@ func TestResourcesShowWhoHoldsAndWhoWaits(t *testing.T) {
 // callWorld returns a world with tokens, in which the key k starts the job deploy.
 func callWorld(t *testing.T) *world {
 	w := raisedWorld(t, withTokens, withVault)
-	w.a.ask("PUT", "/v1/secrets/hook", `{"value":"k"}`, with("write")).want(200, "")
+	w.a.ask("PUT", "/v1/secrets/hook", `{"value":"k","short":true}`, with("write")).want(200, "")
 	w.a.ask(
 		"POST",
 		"/v1/jobs",
@@ -293,7 +294,7 @@ func TestTheKeyOfAJobPermitsNothingElse(t *testing.T) {
 	w.a.awaitRuns("deploy", "", with("read"))
 	w.a.ask("POST", "/v1/jobs/deploy/run", `{"commit":"x"}`, with("run")).want(200, "")
 
-	w.a.ask("PUT", "/v1/secrets/hook", `{"value":"new"}`, with("write")).want(200, "")
+	w.a.ask("PUT", "/v1/secrets/hook", `{"value":"a new key"}`, with("write")).want(200, "")
 	w.a.ask("POST", "/v1/jobs/deploy/run", push, key).want(401, "")
 }
 

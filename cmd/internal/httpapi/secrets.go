@@ -1,7 +1,7 @@
 package httpapi
 
 import (
-	"encoding/json"
+	"strings"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/internal/check"
@@ -63,8 +63,12 @@ func setSecret(c *call) error {
 		return err
 	}
 	var v api.SecretValue
-	if json.Unmarshal(body, &v) != nil || v.Value == "" {
-		return check.Invalidf(`secret %q: expected {"value": "…"} with a non-empty string`, name)
+	if decodeWhole(body, &v) != nil || v.Value == "" {
+		return check.Invalidf(`secret %q: expected {"value": "…"} with a non-empty string, and no other keys than admin, scope and short`, name)
+	}
+	if len(strings.TrimSpace(v.Value)) < option.MinMasked && !v.Short {
+		return check.Invalidf("secret %q: is too short to be masked, so a job that prints it would reveal it: "+
+			"expected at least %d bytes, or --short to accept that", name, option.MinMasked)
 	}
 	if len(v.Value) > option.MaxSecret {
 		return check.Invalidf("secret %q: the value has %d bytes: expected at most %d",

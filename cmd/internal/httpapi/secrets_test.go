@@ -67,11 +67,11 @@ func TestSecretsAreNeverReturned(t *testing.T) {
 func TestSecretScopes(t *testing.T) {
 	w := raisedWorld(t, withTokens, withVault)
 	write, admin := with("write"), with("admin")
-	w.a.ask("PUT", "/v1/secrets/root", `{"value":"x","admin":true}`, write).want(403, "needs the role admin")
-	w.a.ask("PUT", "/v1/secrets/root", `{"value":"x","admin":true}`, admin).want(200, "")
-	w.a.ask("PUT", "/v1/secrets/root", `{"value":"y"}`, write).want(403, "needs the role admin")
+	w.a.ask("PUT", "/v1/secrets/root", `{"value":"x-long-enough","admin":true}`, write).want(403, "needs the role admin")
+	w.a.ask("PUT", "/v1/secrets/root", `{"value":"x-long-enough","admin":true}`, admin).want(200, "")
+	w.a.ask("PUT", "/v1/secrets/root", `{"value":"y-long-enough"}`, write).want(403, "needs the role admin")
 	w.a.ask("DELETE", "/v1/secrets/root?force", "", write).want(403, "needs the role admin")
-	w.a.ask("PUT", "/v1/secrets/mine", `{"value":"x"}`, write).want(200, "") // regardless of other secrets
+	w.a.ask("PUT", "/v1/secrets/mine", `{"value":"x-long-enough"}`, write).want(200, "") // regardless of other secrets
 	w.a.ask("POST", "/v1/jobs", referring("a", "root"), write).want(400, "admins")
 	w.a.ask("POST", "/v1/jobs", referring("a", "root"), admin).want(201, "")
 	list := "[" + jobJSON("b", "true") + "," + referring("c", "root") + "]"
@@ -82,13 +82,15 @@ func TestSecretScopes(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs:plan", list, with("read")).want(200, "") // it may be for an admin
 	for _, token := range []string{"read", "run"} {
 		w.a.ask("GET", "/v1/secrets", "", with(token)).want(403, "")
-		w.a.ask("PUT", "/v1/secrets/mine", `{"value":"x"}`, with(token)).want(403, "")
+		w.a.ask("PUT", "/v1/secrets/mine", `{"value":"x-long-enough"}`, with(token)).want(403, "")
 	}
 }
 
 func TestInvalidSecrets(t *testing.T) {
 	w := raisedWorld(t, withVault)
-	w.a.ask("PUT", "/v1/secrets/a%20b", `{"value":"x"}`).want(400, "letters")
+	w.a.ask("PUT", "/v1/secrets/pin", `{"value":"12345"}`).want(400, "too short to be masked")
+	w.a.ask("PUT", "/v1/secrets/pin", `{"value":"12345","short":true}`).want(200, "")
+	w.a.ask("PUT", "/v1/secrets/a%20b", `{"value":"x-long-enough"}`).want(400, "letters")
 	w.a.ask("PUT", "/v1/secrets/a", `{}`).want(400, "expected")
 	w.a.ask("PUT", "/v1/secrets/a", `{"value":"`+strings.Repeat("x", 64<<10+1)+`"}`).want(400, "at most 65536")
 	w.a.ask("PUT", "/v1/secrets/a", `{"value":"`+strings.Repeat("x", 64<<10)+`"}`).want(200, "")
@@ -96,5 +98,5 @@ func TestInvalidSecrets(t *testing.T) {
 
 func TestSecretsNeedAClusterKey(t *testing.T) {
 	w := newWorld(t)
-	w.a.ask("PUT", "/v1/secrets/a", `{"value":"x"}`).want(400, "orrery keygen")
+	w.a.ask("PUT", "/v1/secrets/a", `{"value":"x-long-enough"}`).want(400, "orrery keygen")
 }

@@ -141,6 +141,9 @@ func (a *API) dispatch(c *call) error {
 		c.w.WriteHeader(http.StatusOK)
 		return nil
 	}
+	if err := c.checkObeyable(); err != nil {
+		return err
+	}
 	if err := c.auditBefore(); err != nil {
 		return err
 	}

@@ -1,6 +1,8 @@
 package httpapi
 
 import (
+	"encoding/json"
+	"maps"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -30,7 +32,7 @@ var settingsRoutes = []operation{{
 	method:   "PUT",
 	path:     "/v1/cluster/config",
 	id:       "putConfig",
-	summary:  "replace the settings that all members share",
+	summary:  "change settings that all members share; those that are left out stay, and null restores a default",
 	needs:    adminCluster,
 	common:   conditionalWrite,
 	body:     bodyConfig,
@@ -40,7 +42,7 @@ var settingsRoutes = []operation{{
 	method:   "POST",
 	path:     "/v1/cluster/config:plan",
 	id:       "planConfig",
-	summary:  "preview the history that replacing the settings would delete, and the jobs that it would move",
+	summary:  "preview the history that a change of the settings would delete, and the jobs that it would move",
 	needs:    adminCluster,
 	common:   prettyOnly,
 	body:     bodyConfig,
@@ -151,41 +153,48 @@ func showSchedulePaused(c *call) error {
 	return showSettings(c, func(s gateway.Settings) any { return api.Paused{Paused: s.SchedulePaused} })
 }
 
-func decodeConfig(c *call) (job.ClusterConfig, error) {
-	var sent api.ClusterConfig
-	if err := c.decodeBody(&sent); err != nil {
-		return job.ClusterConfig{}, err
+// decodeConfig returns the latest settings, and their configuration with the changes in the body.
+func decodeConfig(c *call) (former gateway.Settings, wanted job.ClusterConfig, err error) {
+	body, err := c.body()
+	if err != nil {
+		return former, wanted, err
 	}
-	return sent.ToDomain()
+	var sent api.ClusterConfig
+	if err := decodeWhole(body, &sent); err != nil {
+		return former, wanted, err
+	}
+	if former, err = c.client().LatestSettings(); err != nil {
+		return former, wanted, err
+	}
+	var given map[string]json.RawMessage
+	_ = json.Unmarshal(body, &given) // it has been decoded into a struct
+	wanted, err = api.FromConfig(former.Config).With(sent, maps.Keys(given)).ToDomain()
+	return former, wanted, err
 }
 
 func planConfig(c *call) error {
-	cfg, err := decodeConfig(c)
+	_, cfg, err := decodeConfig(c)
 	if err != nil {
 		return err
 	}
 	return c.reply(settings.Plan(c.client(), cfg, time.Now()))
 }
 
-// putConfig replaces all settings. Missing fields get their defaults.
+// putConfig fails with a conflict if the settings that it keeps change meanwhile.
 func putConfig(c *call) error {
-	cfg, err := decodeConfig(c)
+	former, cfg, err := decodeConfig(c)
 	if err != nil {
 		return err
 	}
-	only, err := c.conditionOn(func() (uint64, error) {
-		s, err := c.client().LatestSettings()
-		return s.ConfigVersion(), err
-	})
+	only, err := c.conditionOn(func() (uint64, error) { return former.ConfigVersion(), nil })
 	if err != nil {
 		return err
 	}
-	former, _ := c.client().Settings()                    // they only serve a warning
-	if only.version == 0 || only.version == wire.AnyJob { // there always are settings
-		err = c.client().SetConfig(cfg)
-	} else {
-		err = only.explainConflict(c.client().SetConfigIf(cfg, only.version))
+	version := only.version
+	if version == 0 || version == wire.AnyJob { // there always are settings
+		version = former.ConfigVersion()
 	}
+	err = only.explainConflict(c.client().SetConfigIf(cfg, version))
 	if err == nil {
 		c.client().Warn("", settings.Warnings(former.Config, cfg)...)
 	}

@@ -23,7 +23,7 @@ func slack(_ Service, m message) job.Webhook {
 	}
 	// Escaping makes a text up to five times longer.
 	text := slackEscapes.Replace(m.title + "\n" + m.truncated(slackText/2))
-	return payload(map[string]any{"text": sign + " " + cut(text, slackText), "unfurl_links": false})
+	return payload(map[string]any{"text": sign + " " + cut(text, slackText), "mrkdwn": false, "unfurl_links": false})
 }
 
 // discordEscapes escapes Discord's Markdown in a title.

@@ -256,7 +256,7 @@ func (s *Sender) sendNews(ctx context.Context, service Service, n news) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	service.cluster = cmp.Or(service.cluster, s.clusterName())
-	return s.exchange(ctx, service.receiver(), nil, func() (*http.Request, error) {
+	return s.exchange(ctx, s.clientFor(service.scope != nil), service.receiver(), nil, func() (*http.Request, error) {
 		request, err := newRequest(ctx, service.hookOfNews(n))
 		if err == nil {
 			request.Header.Set("Idempotency-Key", n.key(s.clusterID()))
@@ -269,7 +269,7 @@ func (s *Sender) sendNews(ctx context.Context, service Service, n news) error {
 func (s *Sender) ping(ctx context.Context, service Service) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	return s.exchange(ctx, service.receiver(), nil, func() (*http.Request, error) {
+	return s.exchange(ctx, s.clientFor(service.scope != nil), service.receiver(), nil, func() (*http.Request, error) {
 		request, err := newRequest(ctx, service.withBearer(job.Webhook{URL: service.url}))
 		if err == nil {
 			request.Method = http.MethodGet // which every such service takes

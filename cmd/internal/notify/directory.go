@@ -161,6 +161,7 @@ func (s *Sender) Test(ctx context.Context, name, to string, events job.News) (ap
 	e.alone.Link = s.hooks.Load().Link
 	e.alone.Cluster = s.clusterName()
 	e.alone.Mail = s.hooks.Load().Mail
+	e.alone.ScopesMayReach = s.hooks.Load().ScopesMayReach
 	trial := newTrial(s.cfg.Network, e.alone, s.cfg.Self)
 	trial.answered = func(r *http.Response) { result.Answer = describeAnswer(r, e.secret) }
 	tried := trial.try(ctx, to, events, name == e.alone.mailEntry().Name)[0]

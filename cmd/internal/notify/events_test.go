@@ -279,8 +279,8 @@ func TestServiceFormats(t *testing.T) {
 		"slack": {
 			"slack %s/hook",
 			"/hook",
-			`{"text":":red_circle: backup failed on m2\n`,
-			`{"text":":large_green_circle: backup has recovered`,
+			`{"mrkdwn":false,"text":":red_circle: backup failed on m2\n`,
+			`{"mrkdwn":false,"text":":large_green_circle: backup has recovered`,
 		},
 		"teams": {
 			"teams %s/hook",

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 )
@@ -41,7 +42,7 @@ func (m *message) addOther(name, line string) {
 // body returns the message without its title.
 func (m message) body() string {
 	parts := []string{m.why, m.origin, section("Last output:", m.output), m.aboutOthers(), m.link}
-	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "\n\n")
+	return plain(strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "\n\n"))
 }
 
 // aboutOthers returns the lines of the first others, and names the jobs of the rest.
@@ -95,13 +96,16 @@ func tail(s string, limit int) string {
 // colours matches terminal escape sequences.
 var colours = regexp.MustCompile(`\x1b\[[0-9;?]*[ -/]*[@-~]`)
 
-// plain removes what only terminals can display.
+// plain removes what only terminals can display. It marks the characters that reverse text, with which a value could show
+// an approver 001 for 100.
 func plain(text string) string {
 	text = strings.ReplaceAll(colours.ReplaceAllString(strings.ToValidUTF8(text, "\ufffd"), ""), "\r\n", "\n")
 	return strings.Map(func(r rune) rune {
 		switch {
 		case r == '\r':
 			return '\n'
+		case unicode.Is(unicode.Bidi_Control, r):
+			return unicode.ReplacementChar
 		case r < ' ' && r != '\n' && r != '\t', r >= 0x7f && r < 0xa0:
 			return -1
 		}

@@ -2,10 +2,13 @@ package notify
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/netip"
 	"strings"
 	"testing"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify/mailtest"
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/check"
@@ -17,7 +20,9 @@ import (
 
 // define adds a scope and secrets to the state of a Sender. Secrets are sealed as they are.
 func (h *harness) define(scope access.Scope, secrets ...*orrerypb.SecretView) {
-	ask := h.cfg.Ask
+	ask, hooks := h.cfg.Ask, *h.hooks.Load()
+	hooks.ScopesMayReach, _ = ParseExceptions([]string{"127.0.0.0/8"}) // where the tests listen
+	h.Reload(hooks)
 	h.cfg.OpenSecret = func(_ string, sealed []byte) (string, error) { return string(sealed), nil }
 	h.cfg.Ask = func(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 		switch named := r.GetListNamed(); {
@@ -153,5 +158,49 @@ func TestOnlyScopesReferToSecrets(t *testing.T) {
 	}
 	if _, err := ParseServices([]string{"slack secret://hook"}); !strings.Contains(fmt.Sprint(err), "only a scope") {
 		t.Error(err)
+	}
+}
+
+func TestAScopeReachesNoLocalAddress(t *testing.T) {
+	url, got := listen(t, nil)
+	address := strings.TrimPrefix(url, "http://")
+	_, port, _ := strings.Cut(address, ":")
+	s := newTrial(network.System(), Hooks{}, "m1")
+	defer s.Close()
+	send := func(scope, url string) error {
+		n := failureIn(1, scope)
+		n.Webhook = &orrerypb.Webhook{Url: url}
+		return s.sendOwn(t.Context(), n)
+	}
+	if err := send("", url); err != nil { // which leaves a connection open
+		t.Fatalf("without a scope: %v", err)
+	}
+	for _, to := range []string{url, "http://localhost:" + port, "http://0.0.0.0:" + port, "http://[::ffff:127.0.0.1]:" + port} {
+		if err := send("shop", to); !errors.Is(err, errLocal) {
+			t.Errorf("%s: %v", to, err)
+		}
+	}
+	for _, linkLocal := range []string{"169.254.0.1:80", "[fe80::1%eth0]:80"} {
+		if s.checkAddress(netip.MustParseAddrPort(linkLocal)) == nil {
+			t.Errorf("%s is allowed", linkLocal)
+		}
+	}
+	for exception, isAllowed := range map[string]bool{address: true, "127.0.0.1": true, "127.0.0.1:1": false} {
+		exceptions, _ := ParseExceptions([]string{exception})
+		s.Reload(Hooks{ScopesMayReach: exceptions})
+		if err := send("shop", url); (err == nil) != isAllowed {
+			t.Errorf("with the exception %s: %v", exception, err)
+		}
+	}
+	if len(got()) != 3 {
+		t.Errorf("%d requests have arrived, want 3", len(got()))
+	}
+}
+
+func TestNoValueReversesAMessage(t *testing.T) {
+	const amount = "\u202e001"
+	asked := describeAsked(&orrerypb.Approval{ItemCount: 1, Items: []string{amount}}, nil)
+	if body := (message{why: amount, origin: amount, output: amount}).body(); strings.Contains(asked+body, "\u202e") {
+		t.Errorf("%q, %q", asked, body)
 	}
 }

@@ -10,7 +10,6 @@ package notify
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -30,7 +29,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/cause"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/resend"
-	"github.com/orrery-scheduler/orrery/cmd/internal/machine/tlssession"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/clusterid"
 	"github.com/orrery-scheduler/orrery/internal/execution"
@@ -68,6 +66,8 @@ type Hooks struct {
 	When          job.News // events to notify about; 0: all but slow executions
 	Cluster       string   // name of the cluster in alerts; "": its id
 	Link          string   // public URL of the API, for links in messages; "": none
+
+	ScopesMayReach []Exception
 }
 
 // hasMailOrServices reports whether there are receivers other than webhooks.
@@ -147,18 +147,18 @@ type Config struct {
 
 // Sender implements actors.Notify: it calls webhooks and services, and sends mail.
 type Sender struct {
-	cfg       Config
-	hooks     atomic.Pointer[Hooks]
-	client    *http.Client
-	transport *resend.Transport
-	roots     *x509.CertPool // for mail servers; nil: the system's
-	failures  failures
-	handover  handover
-	holds     holds
-	inFlight  chan struct{}
-	answered  func(*http.Response) // sees each response of a test; nil: this is none
-	isTrial   bool                 // it only sends examples
-	mailing   chan struct{}        // has a value for each connection to the mail server
+	cfg      Config
+	hooks    atomic.Pointer[Hooks]
+	client   httpClient
+	confined httpClient     // for the webhooks and receivers of scopes
+	roots    *x509.CertPool // for mail servers; nil: the system's
+	failures failures
+	handover handover
+	holds    holds
+	inFlight chan struct{}
+	answered func(*http.Response) // sees each response of a test; nil: this is none
+	isTrial  bool                 // it only sends examples
+	mailing  chan struct{}        // has a value for each connection to the mail server
 
 	leading, following couriers
 	withoutLeader      *localLedger
@@ -182,17 +182,8 @@ func New(cfg Config) *Sender {
 	s.changed = make(chan struct{}, 1)
 	s.chatPause = chatPause
 	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.client, s.confined = newHTTPClient(cfg, nil), newHTTPClient(cfg, s.checkAddress)
 	s.Reload(cfg.Hooks)
-	s.transport = resend.New(&http.Transport{
-		Proxy: http.ProxyFromEnvironment,
-		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
-			return cfg.Network.Dial(ctx, address)
-		},
-		ForceAttemptHTTP2: true, MaxIdleConns: maxInFlight, MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Minute,
-		MaxResponseHeaderBytes: 64 << 10,
-		TLSClientConfig:        &tls.Config{ClientSessionCache: new(tlssession.Cache)},
-	})
-	s.client = &http.Client{CheckRedirect: checkRedirect, Transport: loggingTransport{s.transport, cfg.Log}}
 	return s
 }
 
@@ -227,7 +218,10 @@ func (s *Sender) clusterID() string {
 }
 
 // Reload replaces the configured receivers. Requests in progress are not affected.
-func (s *Sender) Reload(h Hooks) { s.hooks.Store(&h) }
+func (s *Sender) Reload(h Hooks) {
+	s.hooks.Store(&h)
+	s.confined.transport.Pool.CloseIdleConnections() // their exception may be gone
+}
 
 // Close cancels requests in progress; the next leader repeats them.
 func (s *Sender) Close() {
@@ -235,7 +229,8 @@ func (s *Sender) Close() {
 	s.cancel()
 	s.mu.Unlock()
 	s.work.Wait()
-	s.transport.Pool.CloseIdleConnections()
+	s.client.transport.Pool.CloseIdleConnections()
+	s.confined.transport.Pool.CloseIdleConnections()
 }
 
 // Notify sends a notification to the receiver of its Delivery, and answers with actors.NotifyDone. If the notification has
@@ -315,7 +310,8 @@ func (s *Sender) resultOf(n *orrerypb.Notification, err error) actors.NotifyDone
 
 // send makes the request for a notification.
 func (s *Sender) send(ctx context.Context, n *orrerypb.Notification, hook job.Webhook) error {
-	return s.exchange(ctx, hook, nil, func() (*http.Request, error) { return s.request(ctx, n, hook) })
+	via := s.clientFor(n.GetWebhook() != nil && n.GetScope() != "")
+	return s.exchange(ctx, via, hook, nil, func() (*http.Request, error) { return s.request(ctx, n, hook) })
 }
 
 // post sends a report to a service.
@@ -324,7 +320,7 @@ func (s *Sender) post(ctx context.Context, service Service, r *report, m message
 	if s.isTrial {
 		accepted = func(status int) bool { lacksCheck = service.accepts(status); return false }
 	}
-	err := s.exchange(ctx, service.receiver(), accepted, func() (*http.Request, error) {
+	err := s.exchange(ctx, s.clientFor(service.scope != nil), service.receiver(), accepted, func() (*http.Request, error) {
 		service.cluster = s.clusterName()
 		return s.requestOf(ctx, service.hook(r, m), r.id, r.Execution, cmp.Or(r.suffix, r.Kind))
 	})
@@ -337,7 +333,7 @@ func (s *Sender) post(ctx context.Context, service Service, r *report, m message
 // exchange makes a request. accepted, which may be nil, reports which other statuses count as success. An error with code
 // Invalid is final, and a [retryAfter] says when to try again. Errors only show the host of a URL, as the rest may be secret.
 func (s *Sender) exchange(
-	ctx context.Context, hook job.Webhook, accepted func(status int) bool, build func() (*http.Request, error),
+	ctx context.Context, via httpClient, hook job.Webhook, accepted func(status int) bool, build func() (*http.Request, error),
 ) error {
 	if err := s.holds.check(hook.URL); err != nil {
 		return err
@@ -346,7 +342,7 @@ func (s *Sender) exchange(
 	if err != nil {
 		return err
 	}
-	response, err := s.client.Do(request.WithContext(ctx))
+	response, err := via.do(request.WithContext(ctx))
 	if err != nil {
 		err = withoutAddress(err)
 		if hook.IsSecret() {

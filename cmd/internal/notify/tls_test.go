@@ -16,7 +16,7 @@ func TestAWebhookResumesItsTLSSession(t *testing.T) {
 	}))
 	defer s.Close()
 	h := open(t, Hooks{}, nil)
-	h.transport.Pool.TLSClientConfig.RootCAs = s.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs
+	h.client.transport.Pool.TLSClientConfig.RootCAs = s.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs
 	for i, want := range []bool{false, true} {
 		if done := h.post(job.Webhook{URL: s.URL}); done.Err != "" || <-resumed != want {
 			t.Errorf("request %d, whose resumption should be %t: %+v", i+1, want, done)

@@ -20,7 +20,7 @@ import (
 var pages = map[string]string{
 	"now": "", "jobs": "jobs", "job": "jobs/extract", "edit": "jobs/invoices/edit",
 	"new": "new", "executions": "executions", "execution": "executions/1",
-	"calendar": "calendar", "rehearse": "rehearse", "cluster": "cluster", "teams": "teams",
+	"calendar": "calendar", "rehearse": "rehearse", "cluster": "cluster", "scopes": "scopes",
 }
 
 const drawn = `document.documentElement.dataset.ready === "yes" && !document.querySelector("main [aria-busy]")`

@@ -1001,7 +1001,7 @@ export interface Job {
   last_success: string | null;
   /** time of the last failure */
   last_error: string | null;
-  /** do not schedule the job; it can still be run manually */
+  /** do not schedule the job; it can still be run manually. 'job apply' without this key keeps the stored value */
   disabled: boolean;
   /** run on members with all of these tags; 'value:n' runs on n members. Empty: on any one member */
   tags: Record<string, string>;
@@ -1113,7 +1113,7 @@ export interface Job {
   command?: string;
   /** a job in needs: run on the member on which that job has run */
   member_of?: string;
-  /** each execution waits until a person approves it: 'true', or these settings */
+  /** each execution waits until a person approves it: 'true', or these settings. A write without this key keeps the stored rule, and 'false' removes it */
   approval?: ApprovalRule | null;
   /** how the API returns the steps of parallel before the last */
   canary?: Array<string>;
@@ -1398,7 +1398,7 @@ export interface NamedView {
 export interface Need {
   /** name of the job */
   job: string;
-  /** outcome that the job must have. An alarm or a clean-up wants 'failure_or_loss', which includes the loss of the job's member */
+  /** outcome that the job must have. 'failure' includes the loss of the job's member, and 'failure_or_loss' is another name for it */
   on?: "success" | "failure" | "lost" | "always" | "failure_or_loss";
 }
 
@@ -1554,7 +1554,7 @@ export interface Param {
   from?: string;
   /** encrypt the value, and mask it wherever it is shown */
   secret?: boolean;
-  /** whether a value may have a '/' in the middle of a URL's path. Default: refuse, which fails the execution */
+  /** whether a value may have a '/' in a URL's path. Default: refuse, which fails the execution */
   slash?: "default" | "allow" | "refuse";
   /** description, shown in forms */
   about?: string;

@@ -25,7 +25,7 @@ pipelines:
 - {name: deploy, issuer: "https://token.actions.ci.invalid", audience: "https://orrery.example.com", role: write, claims: {repository: acme/finance, ref: refs/heads/main}}
 - {name: review, issuer: "https://token.actions.ci.invalid", audience: "https://orrery.example.com", role: read, claims: {repository: acme/finance}}
 `)
-	o.as(t, "admin", o.issue("finance", "admin"), "teams", func(_ *testing.T, b *browsertest.Tab) {
+	o.as(t, "admin", o.issue("finance", "admin"), "scopes", func(_ *testing.T, b *browsertest.Tab) {
 		b.Says("deploy: write, for CI runs at token.actions.ci.invalid")
 		b.Says("shop/deploy")
 		inspect(b, "team-pipelines")

@@ -17,7 +17,7 @@ func TestATeamSeesItsQuotasFill_long(t *testing.T) {
 - {scope: shop, description: The web shop, run_as: any, write: [shop-devs], quotas: {jobs: 12, runs: 1, bookings: 5000, tokens: 1}}
 - {name: shop-slow, scope: shop, schedule: "@manually", overlap: allow, command: sleep 600}
 `)
-	o.as(t, "write", o.issue("shop", "write"), "teams", func(_ *testing.T, b *browsertest.Tab) {
+	o.as(t, "write", o.issue("shop", "write"), "scopes", func(_ *testing.T, b *browsertest.Tab) {
 		b.Says("4 of 12 jobs")
 		b.Says("0 of 1 executions")
 		o.ask("POST", "v1/jobs/shop-slow/run", "")

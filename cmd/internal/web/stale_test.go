@@ -41,7 +41,7 @@ func TestPagesSaySinceWhenTheyKnowNothing_long(t *testing.T) {
 	resume = m.hang()
 	matches(b, "h1", unknown)
 	inspect(b, "stale-now")
-	for _, path := range []string{"jobs", "jobs/backup", "executions", "calendar", "rehearse", "teams", "new", ""} {
+	for _, path := range []string{"jobs", "jobs/backup", "executions", "calendar", "rehearse", "scopes", "new", ""} {
 		visit(b, path)
 		b.Settle()
 		matches(b, ".banners", unknown)

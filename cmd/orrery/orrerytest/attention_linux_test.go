@@ -181,7 +181,7 @@ func TestAnAcknowledgementEndsWithItsProblem_long(t *testing.T) {
 	s.do("audit", `acknowledge +.*feed`)
 	fail()
 	s.do("status") // the same streak
-	s.do("job acknowledge feed --withdraw")
+	s.do("job acknowledge feed --undo")
 	s.pipe("", "status", exit.Failed, "job feed failed")
 
 	s.do("job acknowledge feed --for 1ms")

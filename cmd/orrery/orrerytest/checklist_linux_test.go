@@ -23,8 +23,8 @@ var unsafeSetUps = map[string]string{
 var stagedElsewhere = map[string]string{
 	"anyone can get an account":             "../internal/httpapi/login/provider_test.go",
 	"set proxy-identity":                    "../internal/httpapi/people_test.go",
-	"any group of that name":                "../internal/httpapi/people_test.go",
-	"has no defined scope":                  "orrerytest/reach_linux_test.go",
+	"any group of that name":                "../internal/service/status/scopes_test.go",
+	"has no defined scope":                  "../internal/service/gateway/catalog_test.go",
 	"the rest is reserved for other scopes": "orrerytest/flood_linux_test.go",
 	"the audit log is full":                 "orrerytest/flood_linux_test.go",
 }

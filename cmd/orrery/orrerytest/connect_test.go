@@ -3,6 +3,7 @@ package orrerytest
 import (
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
@@ -42,7 +43,8 @@ func TestWithoutAToken(t *testing.T) {
 	defer agent.Close()
 	t.Setenv("ORRERY_TOKEN", "")
 	for _, c := range []struct{ ci, token, want string }{
-		{want: agent.URL + " requires an API token: run orrery login, or set ORRERY_TOKEN or --token"},
+		{want: agent.URL + " requires an API token: run orrery login, or set ORRERY_TOKEN or --token. " +
+			"A member without api-token has one in the file admin-token of its data-dir, which sudo orrery finds there"},
 		{
 			ci: "true",
 			want: agent.URL +
@@ -54,6 +56,15 @@ func TestWithoutAToken(t *testing.T) {
 		_, stderr, code := run(t, "", "job", "list", "--addr", agent.URL, "--token", c.token)
 		if code != exit.Denied || stderr != "orrery: "+c.want+"\n" {
 			t.Errorf("%+v: exit code %d, %q", c, code, stderr)
+		}
+	}
+}
+
+func TestATokenCrossesNoNetworkInPlainText(t *testing.T) {
+	t.Setenv("ORRERY_PLAIN_HTTP", "")
+	for _, address := range []string{"http://orrery.invalid:8080", "orrery.invalid:8080"} {
+		if _, stderr, code := run(t, "", "job", "list", "--addr", address, "--token", "x"); code != exit.Usage || !strings.Contains(stderr, "--plain-http") {
+			t.Errorf("%s: exit code %d, %q", address, code, stderr)
 		}
 	}
 }

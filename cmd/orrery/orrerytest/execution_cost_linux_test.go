@@ -12,7 +12,7 @@ func TestTheCostOfAnExecutionIsShown_long(t *testing.T) {
 	s.apply(`{name: small, schedule: "@manually", command: "true"}`)
 	s.do("job run large --wait")
 	s.do("job run small --wait")
-	s.do("execution list", `CPU +MEMORY\n`, `large .*\dm?s +2\d\dMiB\n`, `small .*\dm?s +≤\d+MiB\n`)
+	s.do("execution list", `CPU +MEMORY\n`, `large .*\dm?s +2\d\dMiB\n`, `small .*\dm?s +little\n`)
 	s.do("execution items large", ` a .* 2\d\dMiB\n`, ` b .* 2\d\dMiB\n`)
 	s.do("execution get small", `\ncost:\n +cpu_seconds: `, `\n +cost:\n`, `memory_at_most: true`)
 	s.do("job history large -o csv --cost", `,cpu_seconds,memory_bytes,memory_at_most`, `,\d+\.\d{3},2\d{8},false`)

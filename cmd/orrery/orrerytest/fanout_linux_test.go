@@ -25,7 +25,7 @@ func TestFanOutManual_long(t *testing.T) {
 
 	r.save()
 	r.enter(`all 3 items succeeded`, regexp.QuoteMeta(`{"acme":"100","globex":"101","initech":"102"}`))
-	r.enter(`(?m)^\d+\.2 +initech +succeeded`, `(?m)^billing globex$`, `(?m)^\d+\.1 +invoice +globex +succeeded`)
+	r.enter(`(?m)^#2 +initech +succeeded`, `(?m)^billing globex$`, `(?m)^\d+\.1 +invoice +globex +succeeded`)
 	if list := r.do("execution list close-month"); strings.Count(list, "succeeded") != 1 {
 		t.Errorf("the next job did not run once:\n%s", list)
 	}

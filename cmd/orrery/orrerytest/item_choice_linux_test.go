@@ -39,7 +39,7 @@ command: test "$c" != closed && echo "$c:$rate:$tax" >> DIR/billed`)
 	s.do("execution retry "+first+" --item a,b -p rate=high --wait",
 		`Did not succeed earlier: closed\. Never started: c and d\.`, "1 chosen item succeeded")
 	s.pipe("", "execution wait bill", exit.Failed, "3 left for a retry")
-	s.do("execution items bill", `closed +failed .*left from an earlier execution; see \d+\.0`)
+	s.do("execution items bill", `closed +failed .*left from an earlier execution; see \d+ `)
 	s.do("execution retry "+first+".2 -p tax=gross --wait", "1 more done or skipped earlier")
 	s.pipe("", "execution done "+first+" --skip", exit.Usage, "needs --item")
 	s.pipe("", "execution done "+first+" --item ''", exit.NotFound, `no item ""`)
@@ -154,7 +154,7 @@ func TestOneItemIsCancelled_long(t *testing.T) {
 	s.apply(`{name: nap, params: {list: {}}, each: {n: {from: list}}, parallel: [1, 2], command: test $n = z || sleep $n}`)
 	id := s.id("job run nap --item 600 --item 601 --item z")
 	s.until("execution why "+id, "1 running", "until the canary has succeeded", `parallel: \[1, 2\]`)
-	s.do("execution items nap --state waiting", `^ID.*\n.* 601 .*\n.* z .*\n$`)
+	s.do("execution items nap --state waiting", `^POSITION.*\n.* 601 .*\n.* z .*\n$`)
 	s.do("execution cancel " + id + ".1")
 	s.do("execution cancel nap --item 600")
 	s.pipe("", "execution wait "+id, exit.Failed, "1 of 3 items succeeded")
@@ -173,7 +173,7 @@ func TestAMemberThatWasAwayIsCompleted_long(t *testing.T) {
 	away.Kill()
 	r.until("member list", `m2 .*failed`)
 	r.until("job run patch --wait", "2 of 3 members succeeded, 1 away", `execution retry \d+ --item m2`)
-	r.do("execution items patch", `m2 +skipped .*away when the roll started`)
+	r.do("execution items patch", `m2 +not started .*away when the roll started`)
 	if err := away.Start(); err != nil {
 		t.Fatal(err)
 	}

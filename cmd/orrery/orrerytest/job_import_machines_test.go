@@ -294,6 +294,7 @@ func TestCheckComparesACrontabWithTheCluster(t *testing.T) {
 	} {
 		s.apply(strings.Replace(imported, edit[0], edit[1], 1))
 		s.pipe(sameOnEach, check, exit.Failed, "backup +.*"+want, "logrotate +ok")
+		s.do("job enable backup")
 	}
 	s.apply(strings.Replace(imported, "0 3 * * *", "@every 24h from 2026-01-01T03:00", 1))
 	s.pipe(sameOnEach, check, exit.OK)

@@ -36,7 +36,7 @@ func TestAPauseWithoutAnEndCanBeAcknowledged_long(t *testing.T) {
 	s.do("resume marker")
 	pause()
 	s.untilStatus("1 thing needs attention", "pause freeze.* has no end", "KNOWN +schedule-paused")
-	s.do("problem acknowledge schedule-paused --withdraw", "is not acknowledged")
+	s.do("problem acknowledge schedule-paused --undo", "is not acknowledged")
 	s.pipe("", "status", exit.Failed, "2 things need attention")
 }
 

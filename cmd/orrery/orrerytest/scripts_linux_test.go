@@ -20,13 +20,11 @@ func TestShortFormsMeanTheLongOnes(t *testing.T) {
 - {name: dump, schedule: "@daily", script: "#!/bin/sh -e\ndate\n", success_codes: [1, 23-24], retries: 2, backoff: 1m}
 - {name: ping, needs: [dump], http: "http://127.0.0.1:9/ping", retries: {count: 1, backoff: 30s}}
 - {name: alarm, needs: [{job: dump, on: failure_or_loss}], wait_for: ping, command: date}`)
-	exported := s.do("job export --keys orrery", `script: \|\n +#!/bin/sh -e\n +date\n`, `success_codes: "1,23-24"`,
-		`initial: "1m"`, `initial: "30s"`, "job: dump", "job: ping", "url: http://127.0.0.1:9/ping", `on"?: failure_or_loss`)
+	exported := s.do("job export --keys orrery", `command: \|\n +#!/bin/sh -e\n +date\n`, `success_codes: "1,23-24"`,
+		`initial: "1m"`, `initial: "30s"`, "job: dump", "job: ping", "url: http://127.0.0.1:9/ping", `on"?: failure\n`)
 	s.apply(exported, "unchanged: 3")
 	for definition, want := range map[string]string{
-		`script: date`:                                  `script: expected a first line that names the interpreter`,
 		`script: "#!/bin/sh date"`:                      `script: has only its #! line`,
-		`script: "#!/bin/sh\ndate", shell: bash`:        `script and shell disagree`,
 		`docker: {image: a, command: b, shell: script}`: `a container runs no script`,
 		`command: date, script: "#!/bin/sh\ndate"`:      `script beside command: expected only one`,
 		`command: date, success_codes: 256`:             `expected codes from 0 to 255`,
@@ -35,7 +33,7 @@ func TestShortFormsMeanTheLongOnes(t *testing.T) {
 		s.pipe(`{name: bad, schedule: "@daily", `+definition+`}`, "job apply -f -", exit.Usage, want)
 	}
 	for definition, want := range map[string]string{
-		`command: "#!/bin/bash -e\ndate"`:              `ignores its #! line; write script in place of command`,
+		`command: "#!/bin/bash -e\ndate", shell: true`: `ignores its #! line; write shell: script`,
 		`command: date, env: {PATH: "$HOME/bin:/bin"}`: `\$HOME in the value of "PATH" is plain text`,
 	} {
 		s.apply(`{name: odd, schedule: "@daily", `+definition+`}`, want)

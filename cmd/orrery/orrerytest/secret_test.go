@@ -32,7 +32,6 @@ func TestSecretValue(t *testing.T) {
 			"of PowerShell",
 			0,
 		},
-		{"short", nil, "short", 0},
 		{"-----BEGIN\nKEY-----\n", nil, "-----BEGIN\nKEY-----\n", 0},
 		{"", []string{"--file", file, "--admin"}, "of a file", 0},
 		{strings.Repeat("x", 64<<10) + "\n", nil, strings.Repeat("x", 64<<10), 0},
@@ -49,9 +48,6 @@ func TestSecretValue(t *testing.T) {
 		}
 		if test.want != "" && strings.Contains(stdout+stderr, test.want) {
 			t.Errorf("it is shown: %q", stdout+stderr)
-		}
-		if warned := strings.Contains(stderr, "warning: "); warned != (test.want == "short") {
-			t.Errorf("of %.20q: %q", test.stdin, stderr)
 		}
 	}
 	if _, stderr, code := run(t, "", "secret", "set", "db", "value"); code != exit.Usage {

@@ -65,10 +65,7 @@ func TestWhatIsShownAsPausedIsPaused_long(t *testing.T) {
 	s.do("pause list", "disable-next +ended")
 	s.do("job run first --wait")
 	s.untilFile("next", "ran")
-	s.apply(
-		`{pause: none, from: "2100-01-01T00:00", for: 1h, jobs: []}`,
-		"jobs: is empty, so the pause covers all jobs",
-	)
+	s.pipe(`{pause: none, from: "2100-01-01T00:00", for: 1h, jobs: []}`, "job apply -f -", exit.Failed, "jobs: is empty")
 	s.do(`pause set none --for 1h --jobs "" --dry-run`, "--jobs is empty")
 }
 
@@ -80,7 +77,7 @@ func TestAnEditSaysWhatItDoesToBookings(t *testing.T) {
 	s.do("job run remind -p who=bob --key b")
 	s.do("job run remind -p who=bob --key b --at 2100-01-01T00:00", "due at 2100-01-01")
 	s.apply(
-		`{name: remind, params: {whom: {default: nobody}}, command: "true"}`,
+		`{name: remind, disabled: false, params: {whom: {default: nobody}}, command: "true"}`,
 		"params.who: is removed, so any of 2 bookings",
 	)
 	s.do("execution why "+s.latest("remind", "failed"), "a parameter was missing or wrong")

@@ -80,6 +80,8 @@ spec:
             - {name: ORRERY_RETRY_INTERVAL, value: {{ get $config "retry-interval" | default "5s" | quote }}}
             - {name: ORRERY_ENCRYPT_FILE, value: /etc/orrery/encrypt}
             - {name: ORRERY_API_TOKEN_FILE, value: /etc/orrery/api-token}
+            - {name: ORRERY_DISABLE_SHELL, value: {{ hasKey $config "disable-shell" | ternary (get $config "disable-shell") true | toString | quote }}}
+            - {name: ORRERY_HTTP_ADDR, value: ":8080"}
             - {name: ORRERY_HTTP_HOSTS, value: {{ join "," $hosts | quote }}}
             - {name: ORRERY_STOP_TIMEOUT, value: {{ quote $stopTimeout }}}
             - name: ORRERY_BIND_ADDR

@@ -215,5 +215,5 @@ func (j *Job) RepeatLate(date string, by time.Duration) {
 
 // awaitsTrouble reports whether a need is only met if something goes wrong.
 func awaitsTrouble(on scenario.Condition) bool {
-	return on == scenario.OnFailure || on == scenario.OnLoss || on == scenario.OnFailureOrLoss
+	return on == scenario.OnFailure || on == scenario.OnLoss
 }

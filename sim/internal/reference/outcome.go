@@ -136,11 +136,9 @@ func (r *Run) endedAs(on scenario.Condition) bool {
 	case scenario.OnAlways:
 		return true
 	case scenario.OnFailure:
-		return r.Outcome == Failed
+		return r.Outcome == Failed || r.Outcome == Lost
 	case scenario.OnLoss:
 		return r.Outcome == Lost
-	case scenario.OnFailureOrLoss:
-		return r.Outcome == Failed || r.Outcome == Lost
 	}
 	return r.Outcome == Succeeded
 }

@@ -1,11 +1,13 @@
 package edits
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/job"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -23,7 +25,7 @@ func checkDependencies(tx *txn.Tx, definition *orrerypb.Job) *orrerypb.Answer {
 		}
 		return tx.StoredJob(name)
 	}
-	if refused := checkParents(definition, after); refused != nil {
+	if refused := cmp.Or(checkParents(definition, after), checkSources(tx, definition, after)); refused != nil {
 		return refused
 	}
 	if refused := checkCycle(tx, definition.Name, after); refused != nil {
@@ -51,7 +53,7 @@ func checkListDependencies(tx *txn.Tx, command *orrerypb.WriteJobs) *orrerypb.An
 		return tx.StoredJob(name)
 	}
 	for _, name := range names {
-		if refused := checkParents(listed[name], after); refused != nil {
+		if refused := cmp.Or(checkParents(listed[name], after), checkSources(tx, listed[name], after)); refused != nil {
 			return withJobName(name, refused)
 		}
 		if refused := checkCycle(tx, name, after); refused != nil {
@@ -77,6 +79,14 @@ type afterWrite func(name string) *orrerypb.Job
 
 // needs returns the names of the jobs that the named job would list in needs.
 func (w afterWrite) needs(name string) []string { return facts.NamesOfNeeds(w(name).GetNeeds()) }
+
+// checkSources refuses a job whose parameters name results that it cannot get.
+func checkSources(tx *txn.Tx, definition *orrerypb.Job, after afterWrite) *orrerypb.Answer {
+	if len(definition.GetNeeds()) == 0 || len(definition.GetParams()) == 0 {
+		return nil
+	}
+	return apply.Refusal(wire.ToJob(definition).CheckSources(wire.ToJob(tx.StoredJob(definition.Name)), after.needs))
+}
 
 // checkParents refuses a job whose needs or wait_for name a job that would not exist after the write.
 func checkParents(job *orrerypb.Job, after afterWrite) *orrerypb.Answer {

@@ -21,13 +21,14 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// The kinds of [orrerypb.UpgradeChange]. The converter writes the first five.
+// The kinds of [orrerypb.UpgradeChange]. The converter writes the first six.
 const (
 	WrittenKey = "key"       // the key keeps the job's meaning, and is named like its field of [orrerypb.Job]
 	Limit      = "limit"     // a member that is cut off now kills the attempts that count against the key's limit
 	Output     = "output"    // the key takes a parent's output, which is now only stdout, and must be whole
 	Param      = "param"     // the key has {{param "NAME"}} as plain text, so the job was disabled
 	Elsewhere  = "elsewhere" // the executor was a plugin of that name
+	From       = "from"      // the key, a parameter, names a job outside of needs, and has always got its default
 
 	PendingCount = "pending_count" // the job was about to count working days in another way, and does not
 	LostWrite    = "lost_write"    // the upgrade to 1.0.0 lost a confirmed write of the job

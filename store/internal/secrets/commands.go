@@ -1,6 +1,7 @@
 package secrets
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 
@@ -38,6 +39,9 @@ var Commands = []apply.Row[Writer]{putCommand, removeCommand}
 
 var putCommand = apply.Declare(apply.Command[Writer, *orrerypb.PutSecret]{
 	Permit: func(w Writer, command *orrerypb.PutSecret) error {
+		if len(command.Replaces) > 0 {
+			return w.CheckAdmin()
+		}
 		scope, err := w.scopeAfter(command)
 		inFormerScope := w.checkWrite(command.Name, apply.NameTaken("secret", command.Name))
 		inNewScope := w.CheckRole(access.RoleWrite, scope, nil)
@@ -45,6 +49,9 @@ var putCommand = apply.Declare(apply.Command[Writer, *orrerypb.PutSecret]{
 	},
 	Apply: Writer.put,
 	Audit: func(_ Writer, command *orrerypb.PutSecret, _ *orrerypb.Answer) *orrerypb.AuditRecord {
+		if len(command.Replaces) > 0 {
+			return nil // the value stays
+		}
 		return &orrerypb.AuditRecord{Action: ActionSet, About: command.Name}
 	},
 })
@@ -53,6 +60,8 @@ var putCommand = apply.Declare(apply.Command[Writer, *orrerypb.PutSecret]{
 func (w Writer) put(command *orrerypb.PutSecret) *orrerypb.Answer {
 	former := Load(w.KV, command.Name)
 	switch {
+	case len(command.Replaces) > 0:
+		return w.reseal(former, command)
 	case former == nil && w.KV.Count(records.Secrets.Prefix) >= MaxSecrets:
 		return apply.Refuse(check.Conflict,
 			"secret %q: the cluster has %d, which is the most it keeps; remove one that no job refers to",
@@ -81,6 +90,17 @@ func (w Writer) put(command *orrerypb.PutSecret) *orrerypb.Answer {
 	w.NoteMove("secret", former.GetScope(), secret.Scope)
 	w.KV.Put(records.Secrets.Key(command.Name), records.Encode(secret))
 	w.Emit(&orrerypb.Event{Kind: EventSet, Scope: secret.Scope})
+	w.Changed()
+	return apply.Changed()
+}
+
+// reseal stores a secret under another key, unless somebody has set or removed it meanwhile. secret may be nil.
+func (w Writer) reseal(secret *orrerypb.SecretRecord, command *orrerypb.PutSecret) *orrerypb.Answer {
+	if !bytes.Equal(secret.GetSealed(), command.Replaces) {
+		return apply.Unchanged()
+	}
+	secret.Sealed = command.Sealed
+	w.KV.Put(records.Secrets.Key(command.Name), records.Encode(secret))
 	w.Changed()
 	return apply.Changed()
 }

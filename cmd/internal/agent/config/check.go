@@ -5,6 +5,7 @@ import (
 	"crypto/hkdf"
 	"crypto/sha256"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -17,6 +18,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/hashicorp/go-sockaddr/template"
 
@@ -59,13 +61,33 @@ func (c Config) check(p *checks) Problems {
 // keyBytes is the length of the secret from which keys are derived.
 const keyBytes = 32
 
-// Key returns the 32-byte secret in Encrypt, or nil if there is none. Shorter keys, as used by Dkron, are
-// stretched.
-func (c Config) Key() ([]byte, error) {
-	if c.Encrypt == "" {
-		return nil, nil
+// Keys returns the 32-byte secrets in Encrypt. The first is the cluster's, and the others only open what they have sealed.
+func (c Config) Keys() (keys [][]byte, _ error) {
+	for text := range strings.FieldsFuncSeq(c.Encrypt, func(r rune) bool { return r == ',' || unicode.IsSpace(r) }) {
+		key, err := parseKey(text)
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, key)
 	}
-	key, err := base64.StdEncoding.DecodeString(c.Encrypt)
+	if keys == nil && c.Encrypt != "" {
+		return nil, errors.New("has no key: expected one printed by orrery keygen")
+	}
+	return keys, nil
+}
+
+// Key returns the first of [Config.Keys], or nil if there is none.
+func (c Config) Key() ([]byte, error) {
+	keys, err := c.Keys()
+	if keys == nil {
+		return nil, err
+	}
+	return keys[0], nil
+}
+
+// parseKey stretches the shorter keys that Dkron uses.
+func parseKey(text string) ([]byte, error) {
+	key, err := base64.StdEncoding.DecodeString(text)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("not base64: expected a key printed by orrery keygen")
@@ -78,8 +100,28 @@ func (c Config) Key() ([]byte, error) {
 	return hkdf.Key(sha256.New, key, nil, "orrery encrypt", keyBytes)
 }
 
-// Tokens returns the configured tokens and those in the token file, which it reads.
+// AdminTokenFile is the file in the data directory that has [Config.AdminToken].
+const AdminTokenFile = "admin-token"
+
+// AdminToken returns the token that the member accepts because it has none configured. It is "" if the member has some,
+// or if its API is meant to be open.
+func (c Config) AdminToken() string {
+	key, _ := c.Key() // checkSecurity reports the error
+	if key == nil || len(c.APITokens) > 0 || c.APITokenFile != "" || c.isOpen() {
+		return ""
+	}
+	return auth.AdminToken(key)
+}
+
+// isOpen reports whether the API needs no token unless one is configured.
+func (c Config) isOpen() bool { return c.Dev || c.Insecure || c.AllowAnonymous }
+
+// Tokens returns the lines of the tokens that the member accepts: its [Config.AdminToken], or else the configured tokens
+// and those in the token file, which it reads.
 func (c Config) Tokens() ([]string, error) {
+	if token := c.AdminToken(); token != "" {
+		return []string{auth.TokenLine("admin", "admin", token)}, nil
+	}
 	tokens := slices.Clone(c.APITokens)
 	if c.APITokenFile == "" {
 		return tokens, nil
@@ -286,10 +328,13 @@ func (c Config) checkTokens(p *checks) {
 			p.add("http-hosts", "", "%v", err)
 		}
 	}
+	if _, err := notify.ParseExceptions(c.ScopeNotifyAllow); err != nil {
+		p.add("scope-notify-allow", "", "%v", err)
+	}
 	if _, err := c.Proxies(); err != nil {
 		p.add("trusted-proxies", "", "%v", err)
 	}
-	if err := auth.CheckExposure(c.HTTPAddr, len(tokens), c.Insecure, c.AllowAnonymous); err != nil {
+	if err := auth.CheckExposure(c.HTTPAddr, len(tokens), c.Insecure, c.AllowAnonymous); err != nil && c.Dev {
 		p.conflict("http-addr", "", "%s", check.PartsOf(err).Complaint)
 	}
 }

@@ -144,6 +144,7 @@ type Config struct {
 
 	Notify            []string `koanf:"notify"` // "NAME URL" or "NAME URL KEY"
 	NotifyWhen        []string `koanf:"notify-when"`
+	ScopeNotifyAllow  []string `koanf:"scope-notify-allow"`
 	CronitorEndpoint  string   `koanf:"cronitor-endpoint"` // URL that includes the key
 	MailHost          string   `koanf:"mail-host"`         // "": no mail
 	MailPort          int      `koanf:"mail-port"`
@@ -215,6 +216,7 @@ func (c Config) Hooks() (notify.Hooks, error) {
 	after, errAfter := notify.ParseHeaders(c.WebhookHeaders)
 	services, errServices := notify.ParseServices(c.services())
 	when, errWhen := job.ParseNews(c.NotifyWhen)
+	exceptions, errExceptions := notify.ParseExceptions(c.ScopeNotifyAllow)
 	return notify.Hooks{
 		Before:      job.Webhook{URL: c.PreWebhookEndpoint, Headers: before, Payload: c.PreWebhookPayload},
 		After:       job.Webhook{URL: c.WebhookEndpoint, Headers: after, Payload: c.WebhookPayload},
@@ -235,7 +237,9 @@ func (c Config) Hooks() (notify.Hooks, error) {
 		When:     when,
 		Cluster:  c.ClusterName,
 		Link:     c.ExternalURL,
-	}, errors.Join(errBefore, errAfter, errServices, errWhen)
+
+		ScopesMayReach: exceptions,
+	}, errors.Join(errBefore, errAfter, errServices, errWhen, errExceptions)
 }
 
 // services returns the lines of notify and one for cronitor-endpoint.

@@ -371,7 +371,7 @@ func TestProblems(t *testing.T) {
 			want: []string{"api-token-file: ", "/nowhere"},
 		},
 		"an open door": {
-			file: ok + "http-addr: 10.0.0.1:80\n",
+			file: "dev: true\nhttp-addr: 10.0.0.1:80\n",
 			want: []string{
 				`http-addr: "10.0.0.1:80": without an API token, anyone who can reach this address`,
 				"(orrery.yml:2:12)",
@@ -402,7 +402,7 @@ func TestProblems(t *testing.T) {
 			want: []string{"trusted-proxies", "would let any client forge its address"},
 		},
 		"pages of everybody": {
-			file: ok + "cors-origin: '*'\n",
+			file: "dev: true\ncors-origin: '*'\n",
 			want: []string{"cors-origin *: without an API token, any web page", "(orrery.yml:2:14)"},
 		},
 		"a host with a port": {
@@ -484,21 +484,22 @@ func TestFiles(t *testing.T) {
 	}
 }
 
-func TestAPIDefaultsToLoopbackWithoutTokens(t *testing.T) {
+func TestTheAPIDefaultsToLoopback(t *testing.T) {
 	tokens := filepath.Join(t.TempDir(), "tokens")
 	write(t, tokens, "# of the machines\n\nci:run:"+strings.Repeat("0", 64)+"\n")
 	token := auth.TokenLine("a", "read", "x")
 	for args, want := range map[string]string{
-		"--encrypt=" + secret:                                 "127.0.0.1:8080",
-		"--encrypt=" + secret + " --allow-anonymous":          ":8080",
-		"--insecure":                                          ":8080",
-		"--encrypt=" + secret + " --api-token=" + token:       ":8080",
-		"--encrypt=" + secret + " --api-token-file=" + tokens: ":8080",
-		"--encrypt=" + secret + " --http-addr=127.0.0.1":      "127.0.0.1:8080",
+		"--encrypt=" + secret:                                                   "127.0.0.1:8080",
+		"--encrypt=" + secret + " --allow-anonymous":                            ":8080",
+		"--insecure":                                                            ":8080",
+		"--encrypt=" + secret + " --api-token=" + token:                         "127.0.0.1:8080",
+		"--encrypt=" + secret + " --api-token-file=" + tokens:                   "127.0.0.1:8080",
+		"--encrypt=" + secret + " --tls-http-cert-file=a --tls-http-key-file=b": ":8080",
+		"--encrypt=" + secret + " --http-addr=127.0.0.1":                        "127.0.0.1:8080",
 	} {
 		cfg, notices, err := load(t, "", nil, strings.Fields(args)...)
-		reported := strings.Contains(strings.Join(notices, "\n"), "no API token is configured")
-		if err != nil || cfg.HTTPAddr != want || reported != (args == "--encrypt="+secret) {
+		reported := strings.Contains(strings.Join(notices, "\n"), "listens only on")
+		if err != nil || cfg.HTTPAddr != want || reported != strings.Contains(args, "api-token") {
 			t.Errorf("%s: listens at %s, want %s; %v", args, cfg.HTTPAddr, want, err)
 		}
 	}
@@ -585,7 +586,6 @@ func TestValueRanges(t *testing.T) {
 			"azAZ09-._", "a@", strings.Repeat("a", 128), strings.Repeat("a", 129), "a", "a[",
 			"a", "a`", "a", "a{", "a", "a/", "a", "a:", "", "..",
 		},
-		"data-dir":             {"/a", ""},
 		"profile":              {"wan", "moon"},
 		"log-level":            {"warn", "loud"},
 		"log-format":           {"json", "xml"},

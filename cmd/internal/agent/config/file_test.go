@@ -30,7 +30,6 @@ func TestHandWrittenFile(t *testing.T) {
 		RPCPort:         7000,
 		Tags:            map[string]string{"role": "web", "zip": "07", "on": "1.10"},
 		WebhookHeaders:  []string{"Authorization: Bearer x", "A: b"},
-		DataDir:         "orrery.data",
 	}
 	got := Config{
 		Encrypt:         cfg.Encrypt,
@@ -43,7 +42,6 @@ func TestHandWrittenFile(t *testing.T) {
 		RPCPort:         cfg.RPCPort,
 		Tags:            cfg.Tags,
 		WebhookHeaders:  cfg.WebhookHeaders,
-		DataDir:         cfg.DataDir,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

@@ -42,6 +42,7 @@ func TestEverySettingReachesTheNotifier(t *testing.T) {
 		MailIncidents:      true,
 		Notify:             []string{"ntfy https://c"},
 		NotifyWhen:         []string{"failure"},
+		ScopeNotifyAllow:   []string{"127.0.0.1:9093"},
 		ExternalURL:        "https://d",
 		ClusterName:        "e",
 	}.Hooks()

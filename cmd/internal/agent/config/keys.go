@@ -70,7 +70,10 @@ const (
 	ignoredRetries = "members are retried until they answer or are lost"
 )
 
-// loopback is the API's default address if no token is configured.
+// JobUser is the default of run-as on a machine where the agent can use it. A new installation of a package creates it.
+const JobUser = "orrery-jobs"
+
+// loopback is the API's default address.
 const loopback = "127.0.0.1:8080"
 
 // keys lists all keys in the order of the documentation.
@@ -92,7 +95,11 @@ var keys = []key{
 	{name: "node-name", help: "name of this member, unique in the cluster (default: the host name at the first start)"},
 	{name: "datacenter", preset: "dc1", help: "datacenter of this member; jobs can select it with the tag dc"},
 	{name: "region", preset: "global", help: "region of this member; jobs can select it with the tag region"},
-	{name: "data-dir", preset: "orrery.data", dev: "", help: "directory for the member's data"},
+	{
+		name: "data-dir",
+		help: "directory for the member's data (default: " + SystemDataDir + " for root, otherwise ~/.local/state/orrery; " +
+			"with dkron.yml, " + relativeDataDir + ")",
+	},
 	{
 		name:       "tags",
 		flag:       "tag",
@@ -120,9 +127,8 @@ var keys = []key{
 	},
 	{
 		name:   "http-addr",
-		preset: ":8080",
-		dev:    loopback,
-		help:   "address of the HTTP API; defaults to " + loopback + " while no token is configured",
+		preset: loopback,
+		help:   "address of the HTTP API; with tls-http-cert-file, insecure or allow-anonymous, the default is :8080",
 	},
 	{
 		name:   "profile",
@@ -217,7 +223,8 @@ var keys = []key{
 		name:   "encrypt",
 		secret: true,
 		help: "the cluster's secret, shared by all members: 16, 24 or 32 bytes in base64, " +
-			"as printed by orrery keygen; the gossip key and the members' certificates are derived from it",
+			"as printed by orrery keygen; the gossip key and the members' certificates are derived from it; " +
+			"former secrets may follow it, separated by commas or lines, while it is being changed",
 	},
 	{
 		name: "encrypt-file",
@@ -231,7 +238,7 @@ var keys = []key{
 	{
 		name: "allow-anonymous",
 		kind: kindBool,
-		help: "allow the API to listen on addresses other than loopback even if no API token is configured",
+		help: "serve the API without a token, and on all addresses, unless a token is configured: anyone who reaches it can run commands",
 	},
 
 	{
@@ -254,7 +261,8 @@ var keys = []key{
 		kind:       kindList,
 		reloadable: true,
 		secret:     true,
-		help:       "API token to accept, as the line name:role:sha256 that orrery token create prints; repeatable",
+		help: "API token to accept, as the line name:role:sha256 that orrery token create prints; repeatable " +
+			"(default: an admin token, which is written to " + AdminTokenFile + " in data-dir)",
 	},
 	{
 		name:       "api-token-file",
@@ -386,7 +394,7 @@ var keys = []key{
 		name: "run-as",
 		help: "default user of jobs, as user or user:group, " +
 			"optionally followed by other users that jobs may select with su, comma-separated; " +
-			"the agent must be allowed to switch to these users",
+			"the agent must be allowed to switch to these users (default: " + JobUser + " if it can, otherwise its own user)",
 	},
 	{name: "job-env", kind: kindList, help: "environment variable that jobs inherit from the agent, besides PATH, HOME, LANG, TZ and the like; NAME* matches a prefix; repeatable"},
 	{
@@ -506,6 +514,13 @@ var keys = []key{
 		kind:       kindList,
 		reloadable: true,
 		help:       "events to notify about for jobs that do not set notify.when: failure, recovery, missed, slow or late (default: all but slow); repeatable",
+	},
+	{
+		name:       "scope-notify-allow",
+		kind:       kindList,
+		reloadable: true,
+		help: "loopback or link-local address, such as 127.0.0.1:9093, or network, " +
+			"that the webhooks and receivers of scopes may reach; repeatable",
 	},
 	{
 		name:       "cronitor-endpoint",

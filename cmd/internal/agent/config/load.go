@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/knadh/koanf/providers/confmap"
@@ -274,12 +275,11 @@ func (l *loader) finish() Config {
 	}
 	cfg.LogLevel = strings.ToLower(cfg.LogLevel)
 	cfg.LogLevel = cmp.Or(dkronLevels[cfg.LogLevel], cfg.LogLevel)
-	if !l.given.Exists("http-addr") && !dev && !cfg.IsRemote() && len(cfg.APITokens) == 0 &&
-		cfg.APITokenFile == "" && !cfg.Insecure && !cfg.AllowAnonymous {
-		cfg.HTTPAddr = loopback
-		l.notice("http-addr: the API listens only on %s, because no API token is configured; "+
-			"to reach it from other machines, configure a token from orrery token create",
-			loopback)
+	if !l.given.Exists("http-addr") && !dev && !cfg.IsRemote() {
+		l.chooseHTTPAddr(&cfg)
+	}
+	if cfg.DataDir == "" && !dev {
+		l.chooseDataDir(&cfg)
 	}
 	if filled, err := Address(cfg.HTTPAddr, defaultHTTPPort); err == nil { // Check reports the error
 		cfg.HTTPAddr = filled
@@ -288,6 +288,19 @@ func (l *loader) finish() Config {
 }
 
 const defaultHTTPPort = 8080
+
+// chooseHTTPAddr leaves the API on loopback unless it has a certificate, since tokens would cross the network in plain
+// text, or is open anyway.
+func (l *loader) chooseHTTPAddr(cfg *Config) {
+	hasTokens := len(cfg.APITokens) > 0 || cfg.APITokenFile != ""
+	switch {
+	case cfg.TLSHTTPCertFile != "", cfg.isOpen() && !hasTokens:
+		cfg.HTTPAddr = ":" + strconv.Itoa(defaultHTTPPort)
+	case hasTokens:
+		l.notice("http-addr: the API listens only on %s; to reach it from other machines, set tls-http-cert-file, "+
+			"or http-addr for plain HTTP", loopback)
+	}
+}
 
 // noticeIgnored lists the keys without effect in one notice.
 func (l *loader) noticeIgnored() {

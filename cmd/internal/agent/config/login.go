@@ -88,7 +88,7 @@ func (c Config) checkLogin(p *checks) {
 			"ui", false, "people log in through the web interface: enable it, or remove oidc-issuer from this member",
 		)
 	}
-	if len(c.APITokens) == 0 && c.APITokenFile == "" {
+	if len(c.APITokens) == 0 && c.APITokenFile == "" && c.AdminToken() == "" {
 		p.conflict("api-token", "", "missing: with oidc-issuer, you need an admin token to give people their first "+
 			"roles, and to access the cluster while the identity provider is down: see orrery token create")
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // Definition is a job or an [api.Named] as read from a text.
@@ -33,9 +34,22 @@ type Definition struct {
 
 	Where   string  // file:line of its first field, if it comes from a file
 	Errors  []error // values that could not be decoded; Job lacks them
-	Unknown []error // unknown fields, which were ignored
+	Unknown []error // unknown fields; see [Definition.Refused]
 
-	file string
+	file       string
+	notOfDkron []error // those of Unknown that no release of Dkron has either
+}
+
+// formerDkronFields are fields that old clients of Dkron send, and that Dkron ignores.
+var formerDkronFields = []string{"shell", "environment_variables"}
+
+// Refused returns the errors for which a request with the definition is refused before it is validated. Unknown fields
+// are among them, since a misspelled key such as aproval would drop a guard. Only a job with compat: dkron may have any.
+func (d *Definition) Refused(cfg job.ClusterConfig) []error {
+	if cmp.Or(d.Job.Compat, cfg.Compat.String()) == schedule.CompatDkron.String() {
+		return d.Errors
+	}
+	return slices.Concat(d.Errors, d.notOfDkron)
 }
 
 // Kind returns [api.KindJob] or one of [api.NamedKinds].
@@ -99,21 +113,26 @@ func ParseFile(file string, data []byte) (all []Definition, err error) {
 }
 
 // DecodeJob decodes a request body with one job; in YAML it may be a list of one. err concerns the text as a
-// whole, errors within the job are in d. unknown is as in [Decode], and only set for JSON.
-func DecodeJob(data []byte, isYAML bool) (d *Definition, unknown []string, err error) {
+// whole, errors within the job are in d.
+func DecodeJob(data []byte, isYAML bool) (d *Definition, err error) {
 	if !isYAML {
 		if err := cmp.Or(CheckValues(data), checkSyntax(data)); err != nil {
-			return nil, nil, err
+			return nil, err
 		}
-		d, unknown = fromJSON(document(data))
+		d = fromJSON(document(data))
 	} else {
-		_, _, err = DecodeYAMLJobs(data, func(job *Definition) error {
+		var outer api.Declaration
+		var unknown []string
+		outer, unknown, err = DecodeYAMLJobs(data, func(job *Definition) error {
 			if d != nil {
 				return errorAt(job.value.Position, "a second job: expected only one; send several to /v1/jobs:apply")
 			}
 			d = job
 			return nil
 		})
+		if err == nil && (unknown != nil || outer.Prune || outer.PruneScope || outer.Scope != "") {
+			err = errorAt(startOfText, "expected a job without other keys around it: send a list to /v1/jobs:apply")
+		}
 	}
 	switch {
 	case err != nil:
@@ -122,7 +141,7 @@ func DecodeJob(data []byte, isYAML bool) (d *Definition, unknown []string, err e
 	case d.Named != nil:
 		err = errorAt(d.value.Position, "expected a job: send a %s to /v1/%[1]ss or /v1/jobs:apply", d.Kind())
 	}
-	return d, unknown, err
+	return d, err
 }
 
 // IsYAML reports whether a request body is YAML, by its media type or, failing that, by its content.
@@ -148,8 +167,7 @@ const (
 	expansionPerByte = 1
 )
 
-// DecodeYAMLJobs is [DecodeJobs] for YAML, in the format of [ParseFile]. Unknown fields of a job are listed in its
-// [Definition]; unknown has only those outside of jobs.
+// DecodeYAMLJobs is [DecodeJobs] for YAML, in the format of [ParseFile].
 func DecodeYAMLJobs(data []byte, each func(*Definition) error) (d api.Declaration, unknown []string, err error) {
 	documents, err := yaml.ParseWithin(data, baseExpansion+expansionPerByte*len(data))
 	if err != nil {
@@ -357,11 +375,19 @@ func (d *Definition) setErrors(r yaml.Report) {
 	d.Errors = r.Errors
 	for _, field := range r.Unknown {
 		field.Suggestion = d.suggest(field)
+		err := field.Err()
 		switch {
+		case strings.HasPrefix(field.Name, "x-"):
+			continue
 		case field.Path == api.KeyScript && child(d.value, "command") != nil:
-			d.Unknown = append(d.Unknown, &text.Error{Position: field.Position, Text: "script beside command: expected only one of them"})
-		case !strings.HasPrefix(field.Name, "x-"):
-			d.Unknown = append(d.Unknown, field.Err())
+			err = &text.Error{Position: field.Position, Text: "script beside command: expected only one of them"}
+		}
+		if len(d.Unknown) < maxUnknown {
+			d.Unknown = append(d.Unknown, err)
+		}
+		isOfDkron := slices.Contains(formerDkronFields, field.Name) && child(d.value, field.Name) != nil
+		if !isOfDkron && len(d.notOfDkron) < maxUnknown {
+			d.notOfDkron = append(d.notOfDkron, err)
 		}
 	}
 }

@@ -3,9 +3,10 @@ package definition
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strconv"
@@ -32,7 +33,15 @@ const (
 	maxNameBytes = 256
 )
 
-// Decode decodes one JSON value into v. It ignores unknown fields and returns their sorted paths, each with a
+// UnknownFields returns the error for the unknown fields that a decoder has returned, or nil if there are none.
+func UnknownFields(paths []string) error {
+	if len(paths) == 0 {
+		return nil
+	}
+	return check.Invalidf("unknown fields: %s", strings.Join(paths, ", "))
+}
+
+// Decode decodes one JSON value into v. It skips unknown fields and returns their sorted paths, each with a
 // suggestion if a known name is similar. Errors have code invalid and include the position and what is expected.
 func Decode(data []byte, v any) (unknown []string, err error) {
 	if decodeExact(data, v) {
@@ -50,8 +59,8 @@ func Decode(data []byte, v any) (unknown []string, err error) {
 
 // DecodeJobs decodes a JSON list of jobs, an [api.Declaration] or a single job. To limit memory use, it passes each
 // job to each before it decodes the next; an error from each stops it and is returned. A bad value within a job does
-// not stop it, but is listed in the job's [Definition]. unknown and other errors are as in [Decode]. d.Jobs is empty,
-// or nil if there was no list.
+// not stop it, but is listed in the job's [Definition]. So are its unknown fields, and unknown has only those outside of jobs.
+// Other errors are as in [Decode]. d.Jobs is empty, or nil if there was no list.
 func DecodeJobs(data []byte, each func(*Definition) error) (d api.Declaration, unknown []string, err error) {
 	if err := checkSyntax(data); err != nil {
 		return d, nil, err
@@ -64,9 +73,7 @@ func DecodeJobs(data []byte, each func(*Definition) error) (d api.Declaration, u
 				Errors: []error{errorAt(element.at, "a job of %v", err)},
 			})
 		}
-		job, ignored := fromJSON(element)
-		unknown = append(unknown, ignored[:min(len(ignored), maxUnknown-len(unknown))]...)
-		return each(job)
+		return each(fromJSON(element))
 	}
 	list := func(jobs rawValue) error {
 		d.Jobs = []api.Job{}
@@ -164,34 +171,34 @@ func checkSyntax(data []byte) error {
 	return errorAt(text.At(data, min(int(syntax.Offset), len(data))), "%v", syntax)
 }
 
-// decodeExact is the fast path for valid JSON without unknown fields. If it returns false, v may be partly set.
+// decodeExact is the fast path for valid JSON without unknown or repeated fields. If it returns false, v may be partly set.
 func decodeExact(data []byte, v any) bool {
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.DisallowUnknownFields()
-	if d.Decode(v) != nil {
-		return false
-	}
-	_, err := d.Token()
-	return errors.Is(err, io.EOF)
+	return jsonv2.Unmarshal(data, v, json.DefaultOptionsV1(), jsonv2.RejectUnknownMembers(true), jsontext.AllowDuplicateNames(false)) == nil
 }
 
-// fromJSON decodes as much of a job as is valid. unknown is as in [Decode].
-func fromJSON(raw rawValue) (d *Definition, unknown []string) {
-	d = &Definition{Source: sourceOf(raw)}
-	if decodeExact(raw.text, &d.Job) && (d.Job.Name != "" || d.Job.Scope == "") {
-		// A scope may have only keys that jobs have too.
-		return d, nil
+// fromJSON decodes as much of a job as is valid.
+func fromJSON(raw rawValue) *Definition {
+	d := &Definition{Source: sourceOf(raw)}
+	exact := struct {
+		*api.Job
+		Disabled *bool `json:"disabled"` // tells false from absent
+	}{Job: &d.Job}
+	if decodeExact(raw.text, &exact) && (d.Job.Name != "" || d.Job.Scope == "") { // a scope may have only keys that jobs have too
+		if exact.Disabled != nil {
+			d.Job.Disabled, d.Job.Enables = *exact.Disabled, !*exact.Disabled
+		}
+		return d
 	}
 	var report yaml.Report
 	d.value, report = raw.decode(&d.Job)
 	if kindOf(d.value) != "" {
-		return fromYAML(d.value), nil
+		return fromYAML(d.value)
 	}
 	if report.Errors != nil {
 		report.Unknown = nil
 	}
 	d.setErrors(report)
-	return d, unknownPaths(report)
+	return d
 }
 
 var indexToDot = strings.NewReplacer("[", ".", "]", "")

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // read summarizes a decoded text: each job's name and errors, the declaration, the ignored fields and the error.
@@ -16,7 +17,7 @@ type read struct{ parts []string }
 
 func (r *read) job(d *Definition) {
 	name := d.Job.Name
-	for _, err := range d.Errors {
+	for _, err := range d.Refused(job.ClusterConfig{}) {
 		name += "(" + err.Error() + ")"
 	}
 	r.parts = append(r.parts, name)
@@ -46,9 +47,9 @@ func TestDecodeJobs(t *testing.T) {
 		`{"jobs":[{"name":"a"}],"prune":true,"scope":"x"}`: "a prune scope x",
 		`{}`: "no list", `{"nmae":"a"}`: "ignores nmae no list",
 		`{"jobs":[],"purne":true}`:                         "ignores purne (did you mean prune?)",
-		`[{"name":"a","schdule":1}]`:                       "a ignores 0.schdule (did you mean schedule?)",
-		`{"jobs":[{"name":"a"},{"name":"b","schdule":1}]}`: "a b ignores jobs.1.schdule (did you mean schedule?)",
-		`{"name":"a","schdule":1}`:                         "a ignores schdule (did you mean schedule?)",
+		`[{"name":"a","schdule":1}]`:                       `a(line 1, column 14: unknown field "schdule": did you mean schedule?)`,
+		`{"jobs":[{"name":"a"},{"name":"b","schdule":1}]}`: `a b(line 1, column 35: unknown field "schdule": did you mean schedule?)`,
+		`{"name":"a","schdule":1}`:                         `a(line 1, column 13: unknown field "schdule": did you mean schedule?)`,
 		`[{"name":"a","schdule":1,"retries":"x"},{}]`:      " a(line 1, column 36: [0].retries: found a JSON string: expected a whole number)",
 		`[5]`:                   "(line 1, column 2: [0]: found a JSON number: expected an object)",
 		`[{"name":"a"},`:        "fails: line 1, column 15: unexpected end of JSON input",
@@ -96,7 +97,7 @@ func TestJobsAreReadUntilOneIsRefused(t *testing.T) {
 func TestDecodeJob(t *testing.T) {
 	for data, want := range map[string]string{
 		`{"name":"a"}`: "a", "name: a\n": "a", "- name: a\n": "a",
-		`{"name":"a","schdule":1}`:  "a ignores schdule (did you mean schedule?)",
+		`{"name":"a","schdule":1}`:  `a(line 1, column 13: unknown field "schdule": did you mean schedule?)`,
 		`{"name":"a","retries":""}`: "a(line 1, column 23: retries: found a JSON string: expected a whole number)",
 		`{"name":`:                  "fails: line 1, column 9: unexpected end of JSON input",
 		"[]":                        "(line 1, column 1: found a JSON array: expected an object)",
@@ -104,12 +105,12 @@ func TestDecodeJob(t *testing.T) {
 		"jobs: []\n":                "fails: line 1, column 1: expected a job",
 		"name: [\n":                 "fails: line 2, column 1: did not find expected node content",
 	} {
-		d, unknown, err := DecodeJob([]byte(data), IsYAML("", []byte(data)))
+		d, err := DecodeJob([]byte(data), IsYAML("", []byte(data)))
 		r := read{}
 		if err == nil {
 			r.job(d)
 		}
-		if got := r.rest(api.Declaration{Jobs: []api.Job{}}, unknown, err); got != want {
+		if got := r.rest(api.Declaration{Jobs: []api.Job{}}, nil, err); got != want {
 			t.Errorf("%s\n got %s\nwant %s", data, got, want)
 		}
 	}
@@ -150,7 +151,6 @@ func TestUnknownNamesAreLimited(t *testing.T) {
 	}
 	for _, data := range []string{
 		"{" + names(`"zzz%d":1`) + "}",
-		"[" + names(`{"zzz%d":1}`) + "]",
 		`{"name":"a",` + names(`"zzz%d":1`) + "}",
 		`{"name":"a","needs":[` + names(`{"zzz%d":1}`) + "]}",
 		"jobs: []\n" + strings.ReplaceAll(names("zzz%d: 1"), ",", "\n"),
@@ -159,9 +159,10 @@ func TestUnknownNamesAreLimited(t *testing.T) {
 		if IsYAML("", []byte(data)) {
 			decode = DecodeYAMLJobs
 		}
-		_, unknown, err := decode([]byte(data), func(*Definition) error { return nil })
-		if err != nil || len(unknown) != maxUnknown {
-			t.Errorf("%.40s…: %d names, %v", data, len(unknown), err)
+		inJob := 0
+		_, unknown, err := decode([]byte(data), func(d *Definition) error { inJob = len(d.Unknown); return nil })
+		if err != nil || len(unknown)+inJob != maxUnknown {
+			t.Errorf("%.40s…: %d names, %v", data, len(unknown)+inJob, err)
 		}
 	}
 }

@@ -81,6 +81,7 @@ type jobReader struct {
 // readJob decodes as much of a job as is valid, in any spelling.
 func readJob(v *yaml.Value, job *api.Job, decode func(v *yaml.Value, into any) yaml.Report) yaml.Report {
 	expandShortForms(v)
+	defer func() { job.Enables = !job.Disabled && hasValue(v, "disabled") }()
 	s := spellingOf(v)
 	if s.executors == nil && s.options == nil && !s.longRetries && !s.script && !s.backoff {
 		return decode(v, job)
@@ -90,11 +91,11 @@ func readJob(v *yaml.Value, job *api.Job, decode func(v *yaml.Value, into any) y
 	for _, executor := range s.executors {
 		r.readExecutor(executor)
 	}
-	if s.options != nil {
-		r.readCommandOptions(s.options)
-	}
 	if s.script {
 		r.readScript()
+	}
+	if s.options != nil {
+		r.readCommandOptions(s.options)
 	}
 	if s.longRetries {
 		r.readRetries()
@@ -103,6 +104,11 @@ func readJob(v *yaml.Value, job *api.Job, decode func(v *yaml.Value, into any) y
 		r.readBackoff()
 	}
 	return r.report
+}
+
+// hasValue reports whether a job has a key with more than null.
+func hasValue(job *yaml.Value, key string) bool {
+	return job != nil && job.Kind == yaml.Map && child(job, key) != nil && !child(job, key).None()
 }
 
 // expandShortForms replaces a single value by the map that it stands for: `needs: [dump]` becomes `needs: [{job: dump}]`,
@@ -136,9 +142,6 @@ func (r *jobReader) readScript() {
 	}
 	r.read(&written, func(key string) bool { return key == api.KeyScript })
 	r.job.Command = written.Script
-	if !r.setOption("shell", option.ShellScript) {
-		r.fail(api.KeyScript, "script and shell disagree: the first line of a script names its interpreter, so remove shell")
-	}
 }
 
 func (r *jobReader) readBackoff() {
@@ -189,6 +192,7 @@ func (r *jobReader) readExecutor(executor string) {
 			r.fail(executor, "%s.%s and executor_config.%[2]s disagree: set only one of them", executor, name)
 		}
 	}
+	r.job.ExecutorConfig = option.FromShortSpelling(executor, r.job.ExecutorConfig)
 }
 
 func (r *jobReader) readCommandOptions(names []string) {

@@ -74,15 +74,15 @@ func TestMistakesNameTheKeyThatWasWritten(t *testing.T) {
 
 func TestAnOldFieldOfDkronStaysIgnored(t *testing.T) {
 	const body = `{"name":"a","shell":false,"executor":"shell","executor_config":{"command":"ls","shell":"true"}}`
-	d, unknown, err := DecodeJob([]byte(body), false)
-	if err != nil || d.Errors != nil || len(unknown) != 1 || d.Job.ExecutorConfig["shell"] != "true" {
-		t.Errorf("got %+v, unknown %q, %v", d, unknown, err)
+	d, err := DecodeJob([]byte(body), false)
+	if err != nil || d.Refused(job.ClusterConfig{}) != nil || len(d.Unknown) != 1 || d.Job.ExecutorConfig["shell"] != "true" {
+		t.Errorf("got %+v, %v", d, err)
 	}
 }
 
 // A request may have the name in its path.
 func TestAnExecutorTellsAJobFromAScope(t *testing.T) {
-	d, _, err := DecodeJob([]byte("scope: shop\nparams: {a: {}}\nhttp: {url: 'http://h/'}"), true)
+	d, err := DecodeJob([]byte("scope: shop\nparams: {a: {}}\nhttp: {url: 'http://h/'}"), true)
 	if err != nil || d.Job.Executor != option.ExecutorHTTP {
 		t.Errorf("got %+v, %v", d, err)
 	}

@@ -108,7 +108,6 @@ func TestWarningsAboutPods(t *testing.T) {
 		{inContainer("image: z"), "image: replaces pod.spec.containers[0].image"},
 		{podOptions("command: a | b, pod: {spec: {containers: [{image: x, command: [c]}]}}"), "command: replaces"},
 		{podOptions("env: {A: b}, pod: {spec: {containers: [{image: x, env: [{name: A}]}]}}"), "env: replaces"},
-		{inSpec("containers: [{}, {name: b, image: b}]"), "the others are stopped"},
 		{inSpec("nodeSelectr: {}"), "pod.spec.nodeSelectr: Kubernetes 1.37 has no such field, and would refuse each pod; did you mean nodeSelector?"},
 		{inContainer("resources: {limts: {}}"), "containers[0].resources.limts: Kubernetes 1.37 has no such field"},
 		{inContainer("volumeMounts: [{name: a, mountpath: /a}]"), "did you mean mountPath?"},

@@ -59,8 +59,7 @@ func (s Source) Read() *Definition {
 	if s.json == nil {
 		return fromYAML(s.value)
 	}
-	d, _ := fromJSON(rawValue{text: s.json, at: s.start()})
-	return d
+	return fromJSON(rawValue{text: s.json, at: s.start()})
 }
 
 // Locate returns the position of an error as file:line:column.

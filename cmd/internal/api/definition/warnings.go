@@ -29,10 +29,6 @@ func (d *Definition) Warnings() (all []string) {
 			))
 		}
 	}
-	jobs := child(v, "jobs")
-	if jobs != nil && d.Named != nil && d.Named.Pause != "" && len(d.Named.Jobs) == 0 && d.Named.Members == nil {
-		all = append(all, "jobs: is empty, so the pause covers all jobs; leave jobs out if you mean that")
-	}
 	all = append(all, d.zeroWarnings()...)
 	used := spellingOf(v)
 	if slices.Contains(used.options, "env") {
@@ -62,7 +58,6 @@ var unsetZeros = []struct{ path, warning string }{
 	{"notify.alert_after_failures", "0 counts as unset, so failures still open incidents; write 1 to 1000"},
 	{"notify.when", "an empty list is the default; for no notifications, set notify.on to never"},
 	{"notify_when", "an empty list is the default; for no notifications, set notify.on to never in the jobs"},
-	{"days.only", "is empty, so all days are allowed; leave it out if you mean that"},
 }
 
 // zeroWarnings reports each 0 and each empty list that has no effect because it counts as unset.

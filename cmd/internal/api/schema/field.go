@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -209,6 +210,7 @@ func options(set *option.Set, anchor string) *node {
 // optionNode accepts any value, since each is converted to text, and may be a reference to a secret or a parameter.
 func optionNode(o option.Option, anchor string) *node {
 	s := &node{Examples: anys(o.Words)}
+	o.Default = cmp.Or(o.Short, o.Default)
 	var fallback any = o.Default
 	switch o.Kind {
 	case option.KindSwitch, option.KindShell:

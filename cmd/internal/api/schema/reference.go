@@ -50,17 +50,17 @@ func Section(anchor string) []string {
 func OtherSpellings() []string { return Section(otherAnchor) }
 
 // AboutScript is the meaning of the key script.
-const AboutScript = "in place of `command`: a script, which the interpreter in its first line runs, such as " +
-	"`#!/bin/bash -euo pipefail`"
+const AboutScript = "another name for `command`"
 
 // CommandOptions returns the options of the executor shell as they stand beside the key command.
 func CommandOptions() (all []option.Option) {
 	set, _ := option.OfExecutor(option.ExecutorShell)
 	for _, o := range set.Options {
 		if o.Kind == option.KindShell {
-			o.Default = "true"
-			o.About = "run the command in a shell; a path such as /bin/bash selects the shell. `false` splits it into " +
-				"words instead, and `" + api.ShellAuto + "` uses a shell only if the command has shell syntax"
+			o.Default = option.ShellScript
+			o.About = "`script` obeys a `#!` line, and otherwise stops at the first step or pipe that fails. A path such as " +
+				"/bin/sh runs the command there, as cron does, and `true` is /bin/sh. `false` splits it into words, and `" +
+				api.ShellAuto + "` uses /bin/sh only if it has shell syntax"
 		}
 		if slices.Contains(api.CommandKeys(), o.Name) {
 			all = append(all, o)

@@ -213,7 +213,7 @@ func eachKey(s *jsonschema.Schema, fn func(key string, value *jsonschema.Schema)
 func TestEveryFieldOfAJobIsThere(t *testing.T) {
 	job := published(t).Schema().Definitions[api.KindJob]
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[api.Job]()) {
-		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); job.Properties[name] == nil {
+		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "-" && job.Properties[name] == nil {
 			t.Errorf("%s is in none of the sections", name)
 		}
 	}

@@ -46,6 +46,9 @@ func LoginCommand() *cobra.Command {
 		Example: "  export ORRERY_ADDR=https://orrery.example.com\n  orrery login",
 		Args:    command.CheckArgs(cobra.NoArgs),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		if err := to.CheckSecure(); err != nil {
+			return err
+		}
 		return logIn(cmd, c, to.Config, paste || os.Getenv("SSH_CONNECTION") != "")
 	})
 	cmd.Flags().BoolVar(

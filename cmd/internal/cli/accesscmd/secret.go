@@ -2,7 +2,6 @@ package accesscmd
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -19,7 +18,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/prompt"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/verbs"
-	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
@@ -53,15 +51,6 @@ func secretSetCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if len(value.Value) < task.MinMasked {
-			fmt.Fprintf(
-				cmd.ErrOrStderr(),
-				"warning: the secret %s is not long enough to be masked, so a job that prints it reveals it: "+
-					"only values of %d bytes or more are masked\n",
-				names[0],
-				task.MinMasked,
-			)
-		}
 		known, _ := lookup.SecretNames(cmd.Context(), c) // the names serve only to warn of a typo
 		err = output.PrintOnSuccess(cmd, c.SetSecret(cmd.Context(), names[0], value), "secret "+names[0]+" is set")
 		if near := lookup.DidYouMean(names[0], known); err == nil && near != "" && !slices.Contains(known, names[0]) {
@@ -76,6 +65,7 @@ func secretSetCommand() *cobra.Command {
 	)
 	cmd.Flags().StringVar(&role, "role", "write", "role that a job's author needs to use the secret: write or admin")
 	command.CompleteFlag(cmd, "role", "write", "admin")
+	cmd.Flags().BoolVar(&value.Short, "short", false, "accept a value that is too short to be masked in output")
 	cmd.Flags().BoolVar(&value.Admin, "admin", false, "the released spelling of --role admin")
 	_ = cmd.Flags().MarkHidden("admin")
 	return cmd

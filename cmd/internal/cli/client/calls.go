@@ -139,7 +139,7 @@ func (c *Client) Run(ctx context.Context, name string) (execution string, err er
 func (c *Client) RunWith(
 	ctx context.Context, name, date string, values map[string]string, wish Wish,
 ) (execution string, err error) {
-	run, err := c.public.Run(ctx, name, wish.runOptions(public.Date(date), public.Params(values), public.Strict())...)
+	run, err := c.public.Run(ctx, name, wish.runOptions(public.Date(date), public.Params(values))...)
 	return run.ID, c.convert(err)
 }
 

@@ -39,12 +39,12 @@ func TestCallsAreRequests(t *testing.T) {
 		"POST /v1/jobs/a/disable": func(ctx context.Context, c *Client) {
 			c.SetEnabled(ctx, "a", false)
 		},
-		"POST /v1/jobs/a/run?strict=true": func(ctx context.Context, c *Client) { c.Run(ctx, "a") },
-		"GET /v1/jobs/a/next?count=3":     func(ctx context.Context, c *Client) { c.Next(ctx, "a", 3) },
-		`POST /v1/jobs:plan {"jobs":null,"prune":true}`: func(ctx context.Context, c *Client) {
+		"POST /v1/jobs/a/run":         func(ctx context.Context, c *Client) { c.Run(ctx, "a") },
+		"GET /v1/jobs/a/next?count=3": func(ctx context.Context, c *Client) { c.Next(ctx, "a", 3) },
+		`POST /v1/jobs:plan {"prune":true,"jobs":null}`: func(ctx context.Context, c *Client) {
 			c.Plan(ctx, api.Declaration{Prune: true})
 		},
-		`POST /v1/jobs:apply {"jobs":null,"scope":"x"}`: func(ctx context.Context, c *Client) {
+		`POST /v1/jobs:apply {"scope":"x","jobs":null}`: func(ctx context.Context, c *Client) {
 			c.Apply(ctx, api.Declaration{Scope: "x"})
 		},
 		"GET /v1/executions?limit=1000": func(ctx context.Context, c *Client) {
@@ -98,7 +98,7 @@ func TestCallsAreRequests(t *testing.T) {
 			c.Output(ctx, "a", "7", 0, io.Discard)
 		},
 
-		"POST /v1/jobs/a/run?date=2027-05-06&strict=true": func(ctx context.Context, c *Client) {
+		"POST /v1/jobs/a/run?date=2027-05-06": func(ctx context.Context, c *Client) {
 			c.RunWith(ctx, "a", "2027-05-06", nil, Wish{})
 		},
 		"GET /v1/calendars": func(ctx context.Context, c *Client) {
@@ -148,7 +148,7 @@ func TestCallsAreRequests(t *testing.T) {
 			c.Backfill(ctx, api.Backfill{To: "x"}, false, false)
 		},
 
-		`POST /v1/jobs/a/run?strict=true {"n":"1"}`: func(ctx context.Context, c *Client) {
+		`POST /v1/jobs/a/run {"n":"1"}`: func(ctx context.Context, c *Client) {
 			c.RunWith(ctx, "a", "", map[string]string{"n": "1"}, Wish{})
 		},
 		"POST /v1/jobs/a/bookings?at=2h&key=k": func(ctx context.Context, c *Client) {

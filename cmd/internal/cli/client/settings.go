@@ -30,11 +30,10 @@ func (s Settings) With(changes Settings) Settings {
 	wanted := Settings{}
 	maps.Copy(wanted, s)
 	maps.Copy(wanted, changes)
-	maps.DeleteFunc(wanted, func(_ string, value json.RawMessage) bool { return value == nil })
 	return wanted
 }
 
-// PlanSettings returns what it would delete or move to replace all settings.
+// PlanSettings returns what it would delete or move to write some settings.
 func (c *Client) PlanSettings(ctx context.Context, wanted Settings) (plan api.SettingsPlan, err error) {
 	err = c.do(ctx, http.MethodPost, settingsPath+":plan", wanted, &plan)
 	return plan, err

@@ -90,6 +90,6 @@ var Vocabulary = guess.Vocabulary{
 		"yes":    {"force", "f", "confirm"},
 	},
 	CommonFlags: map[string]bool{
-		"addr": true, "ca-file": true, "insecure-skip-verify": false, "patience": true, "token": true,
+		"addr": true, "ca-file": true, "insecure-skip-verify": false, "patience": true, "plain-http": false, "token": true,
 	},
 }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/netip"
+	"net/url"
 	"os"
 	"strings"
 	"time"
@@ -18,6 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/savedlogin"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/timeflag"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // Flags holds the flags that select a member's API and the credentials for it. The zero value is ready to use.
@@ -31,6 +34,9 @@ type Flags struct {
 	// ExchangesIDToken marks a command that exchanges a CI system's ID token for an API token itself, so the client
 	// must not do that automatically.
 	ExchangesIDToken bool
+
+	// PlainHTTP allows a token to be sent to another machine without TLS.
+	PlainHTTP bool
 
 	// ReadOnly asks the member to refuse all writes, whatever the token permits.
 	ReadOnly bool
@@ -84,7 +90,8 @@ func WithHint(err error) error {
 	case errors.Is(err, client.ErrNoToken) && os.Getenv("CI") != "":
 		return fmt.Errorf("%w: set ORRERY_TOKEN or, if a scope lists this CI pipeline, ORRERY_ID_TOKEN", err)
 	case errors.Is(err, client.ErrNoToken):
-		return fmt.Errorf("%w: run orrery login, or set ORRERY_TOKEN or --token", err)
+		return fmt.Errorf("%w: run orrery login, or set ORRERY_TOKEN or --token. "+
+			"A member without api-token has one in the file admin-token of its data-dir, which sudo orrery finds there", err)
 	}
 	return err
 }
@@ -102,6 +109,7 @@ func (to *Flags) AddTo(cmd *cobra.Command) {
 	)
 	f.StringVar(&to.Config.CAFile, "ca-file", "", "CA certificates to trust (default: ORRERY_CA_FILE, or the system's)")
 	f.BoolVar(&to.Config.SkipVerify, "insecure-skip-verify", false, "skip TLS verification (insecure)")
+	f.BoolVar(&to.PlainHTTP, "plain-http", false, "send a token to another machine without TLS (default: ORRERY_PLAIN_HTTP)")
 	f.DurationVar(&to.Config.Patience, "patience", 10*time.Second, "how long to retry while the cluster is unavailable")
 	f.BoolVar(&to.ReadOnly, "read-only", false, "set by orrery mcp")
 	_ = f.MarkHidden("read-only")
@@ -123,6 +131,7 @@ func DialFromFlags(cmd *cobra.Command) (*client.Client, error) {
 	to.Config.Token, _ = f.GetString("token")
 	to.Config.CAFile, _ = f.GetString("ca-file")
 	to.Config.SkipVerify, _ = f.GetBool("insecure-skip-verify")
+	to.PlainHTTP, _ = f.GetBool("plain-http")
 	c, err := to.Dial(cmd)
 	if err != nil {
 		return nil, err
@@ -136,15 +145,16 @@ func DialFromFlags(cmd *cobra.Command) (*client.Client, error) {
 //
 // The address comes from --addr, else from ORRERY_ADDR, else from the local agent; see [WithLocalAgent]. The
 // credentials come from --token, else from ORRERY_TOKEN, else from ORRERY_ID_TOKEN, else from the saved login for that
-// address.
+// address, else from the local agent.
 func (to *Flags) Dial(cmd *cobra.Command) (*client.Client, error) {
 	variable := func(name string) string { return text.Unquoted(os.Getenv(name)) }
 	to.Config.Address = cmp.Or(to.Config.Address, variable("ORRERY_ADDR"))
 	// text.Unquoted also removes the line end of a token file from Windows.
 	to.Config.Token = cmp.Or(text.Unquoted(to.Config.Token), variable("ORRERY_TOKEN"))
 	to.Config.CAFile = cmp.Or(to.Config.CAFile, variable("ORRERY_CA_FILE"))
+	var local client.Config
 	if to.Config.Address == "" {
-		local := findLocalAgent(cmd.Context())
+		local = findLocalAgent(cmd.Context())
 		to.Config.Address = local.Address
 		to.Config.Socket = local.Socket
 		if to.Public {
@@ -163,7 +173,17 @@ func (to *Flags) Dial(cmd *cobra.Command) (*client.Client, error) {
 		if err != nil {
 			return nil, err
 		} else if to.Config.IDTokens == nil {
-			to.Config.Token = savedlogin.Token(to.Config.Address)
+			to.Config.Token = cmp.Or(savedlogin.Token(to.Config.Address), localToken(cmd.Context(), to.Config.Address))
+		}
+	}
+	allowed, _ := option.ParseSwitch(variable("ORRERY_PLAIN_HTTP"))
+	to.PlainHTTP = to.PlainHTTP || allowed || local.Address != ""
+	if to.Public && to.CheckSecure() != nil {
+		to.Config.Token = "" // the route needs none
+	}
+	if to.Config.Token != "" || to.Config.IDTokens != nil || to.ExchangesIDToken {
+		if err := to.CheckSecure(); err != nil {
+			return nil, err
 		}
 	}
 	to.Config.Header = http.Header{"User-Agent": {"orrery/" + cmd.Root().Version}}
@@ -176,13 +196,38 @@ func (to *Flags) Dial(cmd *cobra.Command) (*client.Client, error) {
 	return client.New(to.Config)
 }
 
+// CheckSecure refuses an address to which a token would cross the network in plain text. Call it after [Flags.Dial].
+func (to *Flags) CheckSecure() error {
+	address := to.Config.Address
+	if !strings.Contains(address, "://") {
+		address = "http://" + address
+	}
+	u, err := url.Parse(address)
+	if err != nil || u.Scheme != "http" || to.PlainHTTP { // the client reports an invalid address
+		return nil
+	}
+	if ip, _ := netip.ParseAddr(u.Hostname()); ip.Unmap().IsLoopback() || ip.IsUnspecified() || strings.EqualFold(u.Hostname(), "localhost") {
+		return nil
+	}
+	return exit.Usagef("anyone on the way to http://%s could read your token: use https://, "+
+		"or set --plain-http or ORRERY_PLAIN_HTTP=true if you trust that network", u.Host)
+}
+
 type localAgentKey struct{}
 
-// WithLocalAgent returns the context in which client commands must run. If the user names no address, a command calls
-// find to learn how to reach the agent on this machine. The program supplies find, because that function reads the
+// WithLocalAgent returns the context in which client commands must run. If the user names no address or no token, a command
+// calls find to learn how to reach the agent on this machine. The program supplies find, because that function reads the
 // agent's configuration, which belongs to a higher layer than this package.
 func WithLocalAgent(ctx context.Context, find func() client.Config) context.Context {
 	return context.WithValue(ctx, localAgentKey{}, find)
+}
+
+// localToken returns the admin token of the agent on this machine, if the address is that agent's.
+func localToken(ctx context.Context, address string) string {
+	if local := findLocalAgent(ctx); local.Address == strings.TrimSuffix(address, "/") || local.Address == "http://"+address {
+		return local.Token
+	}
+	return ""
 }
 
 func findLocalAgent(ctx context.Context) client.Config {

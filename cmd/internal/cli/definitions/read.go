@@ -157,9 +157,18 @@ func Validate(all Set, cfg job.ClusterConfig) ([]job.Job, error) {
 	var jobs []job.Job
 	var problems []string
 	cfg = api.WithNamed(cfg, all.Named())
+	needs := all.needs()
 	for _, d := range all.each() {
 		var mistakes []api.Mistake
-		for _, err := range d.Problems(cfg) {
+		errs := d.Problems(cfg)
+		if d.Named == nil {
+			j, _ := d.Job.ToDomain(cfg)
+			jobs = append(jobs, j)
+			if err := j.CheckSources(job.Job{}, needs); err != nil {
+				errs = append(errs, err)
+			}
+		}
+		for _, err := range errs {
 			mistakes = append(mistakes, d.Mistake(d.Name(), err))
 		}
 		slices.SortStableFunc(mistakes, func(a, b api.Mistake) int {
@@ -168,15 +177,25 @@ func Validate(all Set, cfg job.ClusterConfig) ([]job.Job, error) {
 		for _, m := range mistakes {
 			problems = append(problems, fmt.Sprintf("%s: %s: %s", d.PositionOf(m), label(d), m.Message))
 		}
-		if d.Named == nil {
-			job, _ := d.Job.ToDomain(cfg)
-			jobs = append(jobs, job)
-		}
 	}
 	if problems != nil {
 		return nil, check.Invalidf("%s", strings.Join(problems, "\n"))
 	}
 	return jobs, nil
+}
+
+// needs returns a function that names the jobs after which a job of the set runs.
+func (all Set) needs() func(job string) []string {
+	byName := map[string][]string{}
+	for _, d := range all.Jobs {
+		if d.Job.ParentJob != "" {
+			byName[d.Job.Name] = []string{d.Job.ParentJob}
+		}
+		for _, need := range d.Job.Needs {
+			byName[d.Job.Name] = append(byName[d.Job.Name], need.Job)
+		}
+	}
+	return func(job string) []string { return byName[job] }
 }
 
 // WithPositions rewrites a member's validation error, which has a line for each mistake, so that the lines begin with

@@ -151,6 +151,9 @@ func addTagFlag(cmd *cobra.Command, tags *map[string]string) {
 // applyAll applies the jobs in one request, so that an invalid job rejects them all. Warnings spell the keys as the
 // import would print them without --apply.
 func applyAll(cmd *cobra.Command, c *client.Client, jobs []api.Job) error {
+	for i := range jobs { // the import has already decided which settings of the cluster stay
+		jobs[i].Enables = !jobs[i].Disabled
+	}
 	var written []definition.Definition
 	if definitions.ShownKeys(cmd) == api.KeysOrrery {
 		var printed bytes.Buffer

@@ -159,6 +159,7 @@ func (t tool) call(ctx context.Context, run Runner, to client.Config, input map[
 	defer cancel()
 	flags := t.flagsFor(input)
 	args := append(strings.Fields(t.command), "--read-only",
+		"--plain-http", // the address has passed that check
 		"--addr="+to.Address, "--token="+to.Token, "--ca-file="+to.CAFile,
 		"--insecure-skip-verify="+strconv.FormatBool(to.SkipVerify), "--patience="+to.Patience.String())
 	args = append(args, flags...)

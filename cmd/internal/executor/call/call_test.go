@@ -25,10 +25,10 @@ func TestKeysAreUniqueAmongClusters(t *testing.T) {
 		run                  *orrerypb.RunAttempt
 		attempt, all, header string
 	}{
-		{run("c1", 1), "c1-1.0.1", "a//c1-1.0", "c1-1.0.1"},
-		{run("c1", 2), "c1-1.0.2", "a//c1-1.0", "c1-1.0.2"},
-		{run("c2", 1), "c2-1.0.1", "a//c2-1.0", "c2-1.0.1"},
-		{run("", 1), "1.0.1", "a//1.0", "1.0.1"}, // of an older leader
+		{run("c1", 1), "c1-1.0.1", "a//c1-1.0", "c1-1.0"},
+		{run("c1", 2), "c1-1.0.2", "a//c1-1.0", "c1-1.0"},
+		{run("c2", 1), "c2-1.0.1", "a//c2-1.0", "c2-1.0"},
+		{run("", 1), "1.0.1", "a//1.0", "1.0"}, // of an older leader
 	} {
 		i := task.IdentityOf(c.run)
 		got := i.Key(option.KeyOfAttempt)
@@ -37,12 +37,27 @@ func TestKeysAreUniqueAmongClusters(t *testing.T) {
 			t.Errorf("%v: %s, %s, %s", c.run, got, task.MessageID(c.run), maps.Collect(i.Headers())["Idempotency-Key"])
 		}
 		call, err := newRequest(c.run, httpOptions.Read(map[string]string{
-			"url":            "http://127.0.0.1/",
-			"idempotencyKey": "execution",
+			"url": "http://127.0.0.1/",
 		}))
 		if err != nil || call.Header.Get("Idempotency-Key") != i.Key(option.KeyOfExecution) ||
 			"a//"+i.Key(option.KeyOfExecution) != c.all {
 			t.Errorf("%v: for all attempts %s, %v", c.run, call.Header.Get("Idempotency-Key"), err)
+		}
+	}
+}
+
+func TestABodyIsPosted(t *testing.T) {
+	for _, c := range []struct{ method, body, want string }{
+		{"", "", "GET "},
+		{"", "a=1", "POST "},
+		{"", ` {"amount": 100}`, "POST application/json"},
+		{"", "[a] is no JSON", "POST "},
+		{"get", "[1]", "GET application/json"},
+	} {
+		options := httpOptions.Read(map[string]string{"url": "http://127.0.0.1/", "method": c.method, "body": c.body})
+		r, err := newRequest(&orrerypb.RunAttempt{}, options)
+		if err != nil || r.Method+" "+r.Header.Get("Content-Type") != c.want {
+			t.Errorf("%+v: %+v, %v", c, r, err)
 		}
 	}
 }

@@ -3,6 +3,7 @@
 package call
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -28,6 +29,7 @@ type natsMessage struct {
 	subject        string
 	body           []byte
 	jetStream      bool   // wait until a stream has stored it
+	mandatory      bool   // fail unless a stream or a subscriber gets it
 	id             string // lets a stream recognize duplicates
 	user, password string
 	tls            *tls.Config // nil: as the address says
@@ -38,7 +40,7 @@ func planNATS(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, er
 	o := natsOptions.Read(run.GetExecutorConfig())
 	m := &natsMessage{
 		servers: parseServers(o.Servers("url"), "4222"), subject: o.Text("subject"), body: []byte(o.Text("message")),
-		jetStream: o.Switch("jetStream"), id: task.MessageID(run),
+		jetStream: o.Switch("jetStream"), mandatory: o.Switch("mandatory"), id: task.MessageID(run),
 		user: o.Text("userName"), password: o.Text("password"), debug: o.Switch("debug"),
 	}
 	timeout, files := timeoutOf(run, o), task.ReadTLS(o, "tlsNoVerifyPeer", s)
@@ -67,18 +69,33 @@ func (m *natsMessage) send(ctx context.Context, out *task.Output) error {
 	if m.jetStream {
 		return m.store(ctx, conn, at, out)
 	}
-	// The server answers in order: an error about the message arrives before this answer.
-	err = conn.Publish(m.subject, m.body)
-	if err == nil {
-		err = conn.FlushWithContext(ctx)
-	}
-	if err == nil {
-		err = conn.LastError()
-	}
-	if err != nil {
+	if err := m.publish(ctx, conn); err != nil {
 		return stepFailed(trimNATSPrefix(err), "send to %s at %s", m.subject, at.host)
 	}
 	out.Summarize("sent %d bytes to %s at %s", len(m.body), m.subject, at.host)
+	return nil
+}
+
+// publish returns once the server has taken the message. The server answers in order, so its complaints arrive before the
+// answer to the flush. It reports a subject without listeners only to a message that has a reply subject.
+func (m *natsMessage) publish(ctx context.Context, conn *nats.Conn) (err error) {
+	message := &nats.Msg{Subject: m.subject, Data: m.body}
+	var replies *nats.Subscription
+	if m.mandatory {
+		message.Reply = conn.NewInbox()
+		if replies, err = conn.SubscribeSync(message.Reply); err != nil {
+			return err
+		}
+	}
+	if err := conn.PublishMsg(message); err != nil {
+		return err
+	}
+	if err := cmp.Or(conn.FlushWithContext(ctx), conn.LastError()); err != nil || replies == nil {
+		return err
+	}
+	if _, err := replies.NextMsg(0); errors.Is(err, nats.ErrNoResponders) {
+		return errors.New("the subject has neither a stream nor a subscriber; set mandatory: false to ignore this")
+	}
 	return nil
 }
 

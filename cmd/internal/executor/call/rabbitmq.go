@@ -97,14 +97,13 @@ func (m *rabbitMQMessage) send(ctx context.Context, out *task.Output) error {
 	}
 	if m.queue.create {
 		err := m.queue.declare(channel)
-		refused := (*amqp.Error)(nil)
-		if m.queue.durableUnset && errors.As(err, &refused) && m.queue.mayBeDurable(refused) {
-			closeSoon(conn) // unless the server already has
+		if refused, ok := errors.AsType[*amqp.Error](err); ok && refused.Code == amqp.PreconditionFailed && m.queue.durableUnset {
+			closeSoon(conn) // the refusal has closed the channel
 			if conn, channel, err = m.open(out); err != nil {
 				return err
 			}
-			m.queue.durable = true
-			if err = m.queue.declare(channel); err != nil && refused.Code == amqp.PreconditionFailed {
+			m.queue.durable = false
+			if m.queue.declare(channel) != nil { // the queue differs in another way
 				err = refused
 			}
 		}
@@ -148,13 +147,6 @@ func closeSoon(conn *amqp.Connection) { _ = conn.CloseDeadline(time.Now().Add(ti
 func (q queue) declare(channel *amqp.Channel) error {
 	_, err := channel.QueueDeclare(q.name, q.durable, q.autoDelete, q.exclusive, false, nil)
 	return err
-}
-
-// mayBeDurable reports whether a server that refused a transient queue may accept a durable one:
-// either the queue exists and is durable, or the server allows no other kind. From 4.3 on, RabbitMQ
-// refuses queues that are neither durable nor exclusive, and closes the connection.
-func (q queue) mayBeDurable(refused *amqp.Error) bool {
-	return refused.Code == amqp.PreconditionFailed || (refused.Code == amqp.InternalError && !q.exclusive)
 }
 
 // transientPhrase is the deprecated feature that RabbitMQ names when it refuses a queue that is not durable.

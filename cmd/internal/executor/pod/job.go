@@ -38,7 +38,7 @@ var pullPolicies = map[string]string{"missing": "IfNotPresent", "always": "Alway
 
 func parseJob(run *orrerypb.RunAttempt) (j parsedJob, err error) {
 	o := options.Read(run.GetExecutorConfig())
-	j = parsedJob{shared: task.Environment(run), timeout: o.Duration("timeout"), endsWith: o.Word("ends_with")}
+	j = parsedJob{shared: task.Environment(run), timeout: o.Duration("timeout"), endsWith: option.EndsWith(o)}
 	j.items, err = task.ItemsOf(run)
 	if err != nil {
 		return parsedJob{}, err

@@ -95,13 +95,17 @@ func newProgram(c command, u platform.User, run *orrerypb.RunAttempt, s *supervi
 	if dir != "" {
 		env.Set("PWD", dir)
 	}
-	path, err := findProgram(c.Args[0], dir, env.Get("PATH"))
+	args, err := shellArgs(c.Command, dir, env)
+	if err != nil {
+		return nil, err
+	}
+	path, err := findProgram(args[0], dir, env.Get("PATH"))
 	if err != nil {
 		return nil, err
 	}
 	return &program{
 		path,
-		c.Args,
+		args,
 		syscall.ProcAttr{Env: env.Lines, Dir: dir, Sys: &syscall.SysProcAttr{Setpgid: true, Credential: u.Credential}},
 	}, nil
 }
@@ -205,7 +209,7 @@ func startError(cmd *program, u platform.User, c command, err error) error {
 		return check.Invalidf("the agent cannot run it as %s: that needs root, or CAP_SETUID and CAP_SETGID", u.Name)
 	}
 	if c.Script != "" && errors.Is(err, fs.ErrNotExist) {
-		return check.Invalidf("script: its interpreter %s does not exist on this member", cmd.Path)
+		return check.Invalidf("command: its interpreter %s does not exist on this member", cmd.Path)
 	}
 	if c.Shell && errors.Is(err, fs.ErrNotExist) {
 		if c.Operator != "" {

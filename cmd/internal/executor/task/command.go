@@ -21,6 +21,7 @@ type Command struct {
 	Shell    bool     // Args run a shell that reads the command
 	Operator string   // the shell syntax that made a shell necessary; "": the job asked for one
 	Script   string   // the text of a file whose path is to follow Args; "": there is none
+	Strict   bool     // the shell is to stop at the first step or pipe that fails
 }
 
 // ReadCommand converts the options command and shell to a call of that shell or of a script's interpreter, or to split
@@ -31,11 +32,10 @@ func ReadCommand(run *orrerypb.RunAttempt, o *option.Values) (c Command, err err
 		return c, check.Invalidf("command: missing")
 	}
 	if shell == option.ShellScript {
-		c = Command{Args: option.Interpreter(text), Script: text}
-		if c.Args == nil {
-			return c, check.Invalidf("script: its first line names no interpreter")
+		if interpreter := option.Interpreter(text); interpreter != nil {
+			return Command{Args: interpreter, Script: text}, nil
 		}
-		return c, nil
+		shell, c.Strict = option.DefaultShell, true
 	}
 	if !o.Has("shell") {
 		if operator, ok := option.NeedsShellWith(text, slices.Collect(maps.Keys(run.GetParams().GetPlain()))); ok {

@@ -2,11 +2,8 @@ package task
 
 import (
 	"bytes"
-	"encoding/base64"
-	"encoding/json"
 	"fmt"
 	"io"
-	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -243,49 +240,8 @@ func OneLine(text string) string {
 	return text
 }
 
-// MinMasked is the minimum length in bytes for a secret, or a line of one, to be masked in
-// output. Shorter ones occur in ordinary text, which masking would make unreadable.
-const MinMasked = 6
-
 // mask replaces secrets in output.
 var mask = []byte("[redacted]")
-
-// Masks are the texts to remove from an attempt's output: its secrets, in the forms in which
-// programs print them.
-type Masks [][]byte
-
-// MasksOf returns the masks for the values of secrets.
-func MasksOf(secrets map[string]string) (all Masks) {
-	known := map[string]bool{}
-	add := func(texts ...string) {
-		for _, text := range texts {
-			if len(text) >= MinMasked && !known[text] {
-				known[text] = true
-				all = append(all, []byte(text))
-			}
-		}
-	}
-	for _, value := range secrets {
-		if len(value) >= MinMasked {
-			add(base64.StdEncoding.EncodeToString([]byte(value)))
-		}
-		for line := range strings.Lines(value) { // a key has several lines, and logs may separate them
-			if line = strings.TrimSpace(line); len(line) >= MinMasked {
-				add(line, inJSON(line), url.QueryEscape(line), url.PathEscape(line))
-			}
-		}
-	}
-	return all
-}
-
-// inJSON returns a text as it appears inside a JSON string.
-func inJSON(text string) string {
-	var quoted bytes.Buffer
-	e := json.NewEncoder(&quoted)
-	e.SetEscapeHTML(false)
-	_ = e.Encode(text) // strings never fail
-	return strings.TrimSuffix(quoted.String(), "\"\n")[1:]
-}
 
 // byteRange is a part of a text, as byte offsets [from, to).
 type byteRange struct{ from, to int }

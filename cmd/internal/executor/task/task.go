@@ -161,7 +161,7 @@ func (i Identity) Key(of string) string {
 func (i Identity) Headers() iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
 		for _, h := range [...][2]string{
-			{"Idempotency-Key", i.Key(option.KeyOfAttempt)},
+			{"Idempotency-Key", i.Key(option.KeyOfExecution)},
 			{"X-Orrery-Job", i.job},
 			{"X-Orrery-Execution", i.execution},
 			{"X-Orrery-Due", i.due},

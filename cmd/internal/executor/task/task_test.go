@@ -8,6 +8,7 @@ import (
 
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 func TestMasks(t *testing.T) {
@@ -16,6 +17,9 @@ func TestMasks(t *testing.T) {
 		"short":    "abcde",
 		"key":      "-----BEGIN KEY-----\nMIIEvQIBADAN\n  x\n-----END KEY-----\n",
 		"empty":    "",
+		"quote":    "it's/a$b <c>",
+		"address":  "amqp://app:p%40ssword@mq/",
+		"login":    "robot:registry-key",
 	})
 	for text, want := range map[string]string{
 		`login with p"ss wörd!`:     "login with [redacted]!",
@@ -24,6 +28,15 @@ func TestMasks(t *testing.T) {
 		"/p%22ss%20w%C3%B6rd/":      "/[redacted]/",
 		"cCJzcyB3w7ZyZA==":          "[redacted]",
 		"abcde":                     "abcde",
+		`+ P='it'\''s/a$b <c>'`:     "+ P='[redacted]'",
+		`it\'s/a\$b\ \<c\>`:         "[redacted]",
+		`P="it's/a\$b <c>"`:         `P="[redacted]"`,
+		"it%27s/a%24b%20%3Cc%3E":    "[redacted]",
+		"it's%2fa%24b%20%3cc%3e":    "[redacted]",
+		"it&#39;s/a$b &lt;c&gt;":    "[redacted]",
+		"login p@ssword refused":    "login [redacted] refused",
+		"Basic YXBwOnBAc3N3b3Jk":    "Basic [redacted]",
+		"wrong registry-key":        "wrong [redacted]",
 		"key: MIIEvQIBADAN\n":       "key: [redacted]\n",
 		"a BEGIN KEY and nothing":   "a BEGIN KEY and nothing",
 		`p"ss wörp"ss wörd`:         `p"ss wör[redacted]`,
@@ -38,7 +51,7 @@ func TestMasks(t *testing.T) {
 // However a text is split into writes, the result is the same: no secret, and everything else.
 func TestMaskAcrossWrites(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		letters := rapid.StringOfN(rapid.SampledFrom([]rune("ab")), MinMasked, 9, -1)
+		letters := rapid.StringOfN(rapid.SampledFrom([]rune("ab")), option.MinMasked, 9, -1)
 		secrets := rapid.MapOfN(rapid.StringN(1, 3, -1), letters, 0, 3).Draw(rt, "secrets")
 		var text strings.Builder
 		for _, piece := range rapid.SliceOfN(

@@ -3,9 +3,11 @@
 package auth
 
 import (
+	"crypto/hkdf"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
+	"encoding/base32"
 	"encoding/hex"
 	"fmt"
 	"strings"
@@ -21,6 +23,13 @@ const TokenPrefix = "orrery_"
 
 // NewToken returns a random token.
 func NewToken() string { return TokenPrefix + rand.Text() + rand.Text() }
+
+// AdminToken returns the token of a cluster whose members configure none. It is derived from their secret, so all accept it
+// even without a leader, and it gives nobody more than that secret does.
+func AdminToken(clusterKey []byte) string {
+	derived, _ := hkdf.Key(sha256.New, clusterKey, nil, "orrery admin token, 1", sha256.Size) // the size is valid
+	return TokenPrefix + base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(derived)
+}
 
 // Hash is the hash of a token.
 type Hash [sha256.Size]byte

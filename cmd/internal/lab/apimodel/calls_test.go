@@ -372,7 +372,7 @@ func (r *run) do(s step) error {
 		return r.deleteNamed(pausePath(s.Name), false)
 	case "set secret":
 		m.secrets["s"] = true
-		_, err := r.write("PUT", "/v1/secrets/s", `{"value":"x"}`, 200)
+		_, err := r.write("PUT", "/v1/secrets/s", `{"value":"x","short":true}`, 200)
 		return err
 	case "remove secret":
 		used := slices.ContainsFunc(m.names(), func(name string) bool { return m.jobs[name].def.Secret != "" })

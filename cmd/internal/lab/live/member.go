@@ -254,6 +254,8 @@ func (m *Member) settings() map[string]any {
 	}
 	if c.opts.Token != "" {
 		s["api-token"] = []string{auth.TokenLine("admin", "admin", c.opts.Token)}
+	} else {
+		s["allow-anonymous"] = true
 	}
 	maps.Copy(s, c.opts.Settings)
 	maps.Copy(s, c.opts.Own[m.Name])

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -116,7 +117,7 @@ func translate(r *orrerypb.Request, job string) (Question, error) {
 		return Question{Method: "POST", Path: pathOf(b.Run.GetName()) + "/run", read: parseEmpty}, nil
 	case *orrerypb.Request_RunForDate:
 		return post(
-			pathOf(b.RunForDate.GetName())+"/run?strict&date="+schedule.Date(b.RunForDate.GetDate()).String(),
+			pathOf(b.RunForDate.GetName())+"/run?date="+schedule.Date(b.RunForDate.GetDate()).String(),
 			b.RunForDate.GetValues().GetPlain(),
 		)
 	case *orrerypb.Request_Book:
@@ -189,7 +190,7 @@ func translate(r *orrerypb.Request, job string) (Question, error) {
 	case *orrerypb.Request_Pause:
 		return Question{Method: "POST", Path: pathOfPause(b.Pause), read: parseEmpty}, nil
 	case *orrerypb.Request_Config:
-		body, err := encodeJSON(api.FromConfig(wire.ToConfig(b.Config.GetConfig())))
+		body, err := encodeJSON(allSettings(api.FromConfig(wire.ToConfig(b.Config.GetConfig()))))
 		return Question{Method: "PUT", Path: "/v1/cluster/config", Body: body, read: parseEmpty}, err
 	case *orrerypb.Request_GetJob:
 		return Question{
@@ -446,4 +447,17 @@ func parseExecutions(r *orrerypb.Response, body []byte, asked *orrerypb.ListExec
 		r.Executions = r.Executions[:limit]
 	}
 	return nil
+}
+
+// allSettings names every setting, since the API keeps those that are left out, and the request replaces all.
+func allSettings(cfg api.ClusterConfig) map[string]any {
+	all := map[string]any{}
+	for field, value := range reflect.ValueOf(cfg).Fields() {
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		all[name] = nil
+		if !value.IsZero() {
+			all[name] = value.Interface()
+		}
+	}
+	return all
 }

@@ -205,7 +205,7 @@ func TestSteps(t *testing.T) {
 		"delete calendar off":                    "DELETE /v1/calendars/off ",
 		"put pause move jobs a missed once":      `PUT /v1/pauses/move {"pause":"move","jobs":["a"],"missed":"once"}`,
 		"resume pause move missed skip":          "POST /v1/pauses/move/end?missed=skip ",
-		"run a date 2026-01-04":                  "POST /v1/jobs/a/run?strict&date=2026-01-04 ",
+		"run a date 2026-01-04":                  "POST /v1/jobs/a/run?date=2026-01-04 ",
 		"dismiss a":                              "POST /v1/jobs/a/dismiss {}",
 		"run a key c/1 due 1m with n=1":          `POST /v1/jobs/a/bookings?at=2026-01-05T00%3A01%3A00Z&key=c%2F1 {"n":"1"}`,
 		"cancel booking a key c/1":               "DELETE /v1/jobs/a/bookings/c%2F1 ",

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"syscall"
 )
 
@@ -39,4 +40,12 @@ func explain(protocol, address string, err error) error {
 		hint = "; ports below 1024 need special privileges: configure a higher port"
 	}
 	return fmt.Errorf("listen for %s on %s: %w%s", protocol, address, err, hint)
+}
+
+type checkKey struct{}
+
+// WithCheck returns a context in which [System] dials only the addresses that allow accepts. It asks once a name is
+// resolved, so no answer of DNS can get around it.
+func WithCheck(ctx context.Context, allow func(netip.AddrPort) error) context.Context {
+	return context.WithValue(ctx, checkKey{}, allow)
 }

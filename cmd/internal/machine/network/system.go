@@ -3,8 +3,11 @@
 package network
 
 import (
+	"cmp"
 	"context"
 	"net"
+	"net/netip"
+	"syscall"
 )
 
 // System returns the TCP and UDP sockets of the operating system.
@@ -21,7 +24,14 @@ func (system) Listen(ctx context.Context, address string) (net.Listener, error) 
 }
 
 func (system) Dial(ctx context.Context, address string) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, "tcp", address)
+	var d net.Dialer
+	if allow, ok := ctx.Value(checkKey{}).(func(netip.AddrPort) error); ok {
+		d.Control = func(_, resolved string, _ syscall.RawConn) error {
+			to, err := netip.ParseAddrPort(resolved)
+			return cmp.Or(err, allow(to))
+		}
+	}
+	return d.DialContext(ctx, "tcp", address)
 }
 
 func (system) ListenPacket(ctx context.Context, address string) (net.PacketConn, error) {

@@ -30,11 +30,14 @@ type Vault struct {
 	keyID []byte
 
 	results hpke.PrivateKey
+	maskKey []byte
+
+	former []*Vault // of earlier keys, which only open values
 }
 
 // New returns a vault with a key derived from the members' shared key, of any length. Without one, all
-// operations fail.
-func New(clusterKey []byte) *Vault {
+// operations fail. It also opens what former keys have sealed.
+func New(clusterKey []byte, former ...[]byte) *Vault {
 	if len(clusterKey) == 0 {
 		return &Vault{}
 	}
@@ -50,7 +53,22 @@ func New(clusterKey []byte) *Vault {
 	if err != nil {
 		panic("vault: " + err.Error()) // X25519 accepts any input
 	}
-	return &Vault{aead: aead, results: results, keyID: derive(clusterKey, "orrery vault, mark, 1", keyIDSize)}
+	v := &Vault{aead: aead, results: results, keyID: derive(clusterKey, "orrery vault, mark, 1", keyIDSize)}
+	v.maskKey = derive(clusterKey, "orrery recording, mask, 1", 32)
+	for _, key := range former {
+		v.former = append(v.former, New(key))
+	}
+	return v
+}
+
+// forValue returns the vault of the former key that has sealed a value, or else v.
+func (v *Vault) forValue(sealed []byte) *Vault {
+	for _, former := range v.former {
+		if len(sealed) >= header && bytes.Equal(sealed[1:header], former.keyID) {
+			return former
+		}
+	}
+	return v
 }
 
 func derive(secret []byte, label string, size int) []byte {
@@ -69,6 +87,9 @@ func (v *Vault) Mark() []byte {
 	return append([]byte{formatVersion}, v.keyID...)
 }
 
+// MaskKey returns the key with which members mask their recordings, or nil if the cluster has no key.
+func (v *Vault) MaskKey() []byte { return v.maskKey }
+
 // Seal encrypts a value. The result differs each time. Without a cluster key, the error has code Invalid.
 func (v *Vault) Seal(name, value string) ([]byte, error) {
 	if v.aead == nil {
@@ -80,6 +101,7 @@ func (v *Vault) Seal(name, value string) ([]byte, error) {
 // Open decrypts the value of a secret. Errors have code Invalid, give the reason and never contain the
 // value.
 func (v *Vault) Open(name string, sealed []byte) (string, error) {
+	v = v.forValue(sealed)
 	switch param, isParam := strings.CutPrefix(name, option.SealedName("")); {
 	case v.aead == nil:
 		return "", check.Invalidf("secret %q: this member has no encryption key: configure the cluster's `encrypt`",
@@ -94,7 +116,7 @@ func (v *Vault) Open(name string, sealed []byte) (string, error) {
 		return "", check.Invalidf("parameter %q: it was encrypted with another `encrypt` key: retry with `-p %[1]s`", param)
 	case !bytes.Equal(sealed[1:header], v.keyID):
 		return "", check.Invalidf(
-			"secret %q: it was encrypted with another `encrypt` key: set it again with `orrery secret set %s`",
+			"secret %q: it was encrypted with another `encrypt` key: list that key after the new one, or run `orrery secret set %s`",
 			name, name,
 		)
 	}

@@ -50,7 +50,7 @@ func TestOpenErrors(t *testing.T) {
 		want   string
 	}{
 		"another cluster secret": {
-			vault.New([]byte("other")), "db", sealed, "another `encrypt` key: set it again with `orrery secret set db`",
+			vault.New([]byte("other")), "db", sealed, "another `encrypt` key: list that key after the new one, or run `orrery secret set db`",
 		},
 		"another name": {
 			v, "api", sealed, "belongs to another secret: set it again with `orrery secret set api`",

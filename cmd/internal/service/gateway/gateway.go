@@ -95,9 +95,6 @@ type Request struct {
 	From   string      // the caller's address, for the audit log
 	Role   access.Role // reads show only the scopes in which the caller has this role; at least read
 
-	// MayBeOfDkron is set unless the client shows that it was written for Orrery.
-	MayBeOfDkron bool
-
 	Key    string // writes with the same key take effect once; "": each call counts
 	Issued string // RFC 3339: when the write was first sent; equal in every retry. "": now
 
@@ -140,9 +137,6 @@ type Client struct {
 
 // Context returns the context of the request.
 func (c *Client) Context() context.Context { return c.ctx }
-
-// MayBeOfDkron returns [Request.MayBeOfDkron].
-func (c *Client) MayBeOfDkron() bool { return c.request.MayBeOfDkron }
 
 // WithContext returns a client whose reads and writes end with ctx.
 func (c Client) WithContext(ctx context.Context) *Client {

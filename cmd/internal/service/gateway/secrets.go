@@ -28,12 +28,42 @@ func (c *Client) Secrets(names ...string) ([]*orrerypb.SecretView, error) {
 	return response.GetSecrets(), err
 }
 
-// UnreadableSecrets describes the secrets that were encrypted with another key than this member's.
-func (c *Client) UnreadableSecrets() ([]*orrerypb.SecretView, error) {
+// SecretsOfOtherKeys returns the secrets that were not encrypted with the cluster's present key, with their sealed values:
+// those that a former key in this member's configuration opens, and the others.
+func (c *Client) SecretsOfOtherKeys() (former, unreadable []*orrerypb.SecretView, _ error) {
 	request := secretsRequest(nil, false)
 	request.GetListSecrets().WithoutMark = c.gateway.vault.Mark()
 	response, err := c.read(request)
-	return response.GetSecrets(), err
+	if len(response.GetSecrets()) == 0 {
+		return nil, nil, err
+	}
+	var names []string
+	for _, secret := range response.GetSecrets() {
+		names = append(names, secret.GetName())
+	}
+	all, err := c.SealedSecrets(names)
+	for _, secret := range all {
+		if _, err := c.gateway.vault.Open(secret.GetName(), secret.GetSealed()); err == nil {
+			former = append(former, secret)
+		} else {
+			unreadable = append(unreadable, secret)
+		}
+	}
+	return former, unreadable, err
+}
+
+// ResealSecrets encrypts the secrets of former keys with the present one, after which members need not know those keys.
+func (c *Client) ResealSecrets() error {
+	former, _, err := c.SecretsOfOtherKeys()
+	for _, secret := range former {
+		put := &orrerypb.PutSecret{Name: secret.GetName(), Replaces: secret.GetSealed()}
+		put.Sealed = c.gateway.vault.Reseal(c.gateway.vault, put.Name, put.Replaces)
+		body := &orrerypb.Request{Body: &orrerypb.Request_PutSecret{PutSecret: put}}
+		if _, err := c.write(change{action: store.ActionSetSecret, target: put.Name, body: body}); err != nil {
+			return err
+		}
+	}
+	return err
 }
 
 // SealedSecrets is Secrets with their encrypted values.

@@ -121,10 +121,8 @@ func (s Settings) ConfigVersion() uint64 {
 	return hash.Sum64()>>2 + 1 // within the range of other versions
 }
 
-// SetConfig replaces the configuration that all members share.
-func (c *Client) SetConfig(cfg job.ClusterConfig) error { return c.setConfig(cfg, nil) }
-
-// SetConfigIf is SetConfig if the configuration still has a [Settings.ConfigVersion]. Otherwise the error is Conflict.
+// SetConfigIf replaces the configuration that all members share, if it still has a [Settings.ConfigVersion]. Otherwise
+// the error is Conflict.
 func (c *Client) SetConfigIf(cfg job.ClusterConfig, version uint64) error {
 	s, err := c.LatestSettings()
 	if err != nil {
@@ -133,15 +131,11 @@ func (c *Client) SetConfigIf(cfg job.ClusterConfig, version uint64) error {
 	if s.ConfigVersion() != version {
 		c = c.Unless(check.Errorf(check.Conflict, "the settings have changed meanwhile: read them again"))
 	}
-	return c.setConfig(cfg, s.stored)
-}
-
-func (c *Client) setConfig(cfg job.ClusterConfig, replaces *orrerypb.ClusterConfig) error {
-	_, err := c.write(change{
+	_, err = c.write(change{
 		action: store.ActionSetConfig,
 		body: &orrerypb.Request{
 			Body: &orrerypb.Request_Config{
-				Config: &orrerypb.SetClusterConfig{Config: wire.FromConfig(cfg), Replaces: replaces},
+				Config: &orrerypb.SetClusterConfig{Config: wire.FromConfig(cfg), Replaces: s.stored},
 			},
 		},
 	})

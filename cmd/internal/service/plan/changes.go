@@ -47,7 +47,7 @@ func (l *List) decode(j *listedJob) change {
 
 // inherit gives j, which is converted from written, the stored values of the keys that it keeps if they are left out.
 func (l *List) inherit(written *api.Job, j job.Job) job.Job {
-	return j.Inheriting(gateway.DefinitionOf(l.existing[j.Name].view()), written.Omitted())
+	return j.Inheriting(gateway.DefinitionOf(l.existing[j.Name].view()), written.OmittedInList())
 }
 
 func (l *List) decodeAll(some []*listedJob) (all []change) {
@@ -87,11 +87,11 @@ func (l *List) describe(j *listedJob) api.Change {
 	ch := l.compare(read, def)
 	shown := api.Change{Name: ch.name, Action: ch.action, Fields: ch.fields, Changes: ch.values, Version: ch.version}
 	shown.KeyChanges = ch.keys
-	var leftBehind []string
+	view := l.existing[def.Name].view()
+	stored := gateway.DefinitionOf(view)
+	leftBehind := leftOutWarnings(stored, ch.job, read.Job.OmittedInList())
 	if ch.action == api.ActionUpdate {
-		view := l.existing[def.Name].view()
-		stored := gateway.DefinitionOf(view)
-		leftBehind = slices.Concat(triggerWarnings(stored, ch.job), l.chainWarnings(stored, ch.job),
+		leftBehind = slices.Concat(leftBehind, triggerWarnings(stored, ch.job), l.chainWarnings(stored, ch.job),
 			skipWarnings(l.catalog, l.existing[def.Name].view, ch.job, l.now),
 			lostDateWarnings(l.catalog, l.existing[def.Name].view, ch.job, l.now))
 		shown.Cautions = slices.Concat(historyCautions(view, def), l.repeats.cautions[def.Name])

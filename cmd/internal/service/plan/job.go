@@ -16,6 +16,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -29,8 +30,8 @@ type Job struct {
 	stored  func() *orrerypb.JobView
 }
 
-// ReadJob decodes and validates a job, and warns the caller of what is probably unintended. name is its name unless the
-// text has one. If the job is invalid under k, which may be cached, it tries again with the current catalog. After an
+// ReadJob decodes and validates a job, and warns the caller of what is probably unintended. name is the name that
+// it must have, or "". If the job is invalid under k, which may be cached, it tries again with the current catalog. After an
 // error the result has a name if the text could be decoded.
 func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name string) (j Job, err error) {
 	read, err := p.decodeJob(c, k, t, name)
@@ -63,9 +64,6 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 		read.RespellAll(warnings), useWarnings(k, j.Job),
 		agenda.WaitWarnings(c, j.Job, k.Config), agenda.PauseWarnings(k, j.Job),
 	)...)
-	if name != "" && name != j.Name {
-		c.Warn(j.Name, "created as a copy: job "+name+", named in the path, is unchanged")
-	}
 	keepEmptyConcurrency(t.Bytes, &j.Job)
 	if err := assignOwnScope(c, &j.Job, k); err != nil {
 		return j, err
@@ -87,19 +85,20 @@ func (p *Planner) decodeJob(c *gateway.Client, k gateway.Catalog, t Text, name s
 	if err != nil {
 		return nil, parseError(err)
 	}
-	read, unknown, err := definition.DecodeJob(t.Bytes, t.YAML)
+	read, err := definition.DecodeJob(t.Bytes, t.YAML)
 	done()
 	if err != nil {
 		return nil, parseError(err)
 	}
 	read.Job.Name = cmp.Or(read.Job.Name, name)
-	if read.Errors != nil {
-		return nil, parseError(read.Errors[0], mistakesOf(read, read.Errors)...)
+	if refused := read.Refused(k.Config); refused != nil {
+		return nil, parseError(refused[0], mistakesOf(read, refused)...)
 	}
-	c.Warn("", ignored(unknown)...)
-	if len(unknown) == 0 {
-		c.Warn(read.Job.Name, textWarnings(read)...)
+	if name != "" && name != read.Job.Name {
+		return nil, check.Invalidf("name %s: expected %q, as in the path; to copy the job, send it to its new path or to /v1/jobs",
+			check.Quote(read.Job.Name), name)
 	}
+	c.Warn(read.Job.Name, textWarnings(read)...)
 	return read, nil
 }
 
@@ -122,7 +121,8 @@ func (j Job) Put(
 		return c.Unless(invalid).PutJob(put)
 	}
 	r := newRepeats(c, k)
-	r.onlyWarn = c.MayBeOfDkron() // it expects every due time to run, and cannot end a pause
+	// Dkron's clients expect every due time to run, and cannot end a pause.
+	r.onlyWarn = cmp.Or(j.Compat, k.Config.Compat) == schedule.CompatDkron
 	if err := r.addEdit(j.stored(), j.Job, k.Config); err != nil {
 		return c.Unless(err).PutJob(put)
 	}
@@ -130,9 +130,7 @@ func (j Job) Put(
 	done, err := c.PutJob(put)
 	if err == nil {
 		c.Warn(j.Name, r.cautions[j.Name]...)
-		if gateway.DefinitionOf(j.stored()).Approval.Required && !j.Approval.Required {
-			c.Warn(j.Name, "approval: is removed, so executions now start without one; to restore it, write the job with that key")
-		}
+		c.Warn(j.Name, leftOutWarnings(gateway.DefinitionOf(j.stored()), j.Job, j.omitted)...)
 	}
 	if check.CodeOf(err) == check.Invalid {
 		err = invalidJob(j.Name, err, check.FieldOfAnswer(err.Error()), []api.Mistake{j.source.Mistake(j.Name, err)})

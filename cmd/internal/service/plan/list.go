@@ -136,8 +136,7 @@ func (p *Planner) decodeList(l *List, t Text, scope string) (api.Declaration, er
 		return l.add(read)
 	})
 	done()
-	l.client.Warn("", ignored(unknown)...)
-	if err != nil {
+	if err := cmp.Or(err, definition.UnknownFields(unknown)); err != nil {
 		return declared, err
 	}
 	l.readErr = keepMovedSkips(l.client, l.catalog, l.definitions...)
@@ -165,9 +164,9 @@ func (l *List) add(read *definition.Definition) error {
 	if err := l.client.Err(); err != nil {
 		return err
 	}
-	if read.Errors != nil {
-		l.decodeErr = cmp.Or(l.decodeErr, read.Errors[0])
-		l.addErrors(read, read.Errors...)
+	if refused := read.Refused(l.catalog.Config); refused != nil {
+		l.decodeErr = cmp.Or(l.decodeErr, refused[0])
+		l.addErrors(read, refused...)
 		return l.checkErrorLimit()
 	}
 	l.listed++

@@ -121,11 +121,3 @@ func textWarnings(read *definition.Definition) []string {
 func unknownFields(read *definition.Definition) ([]string, []api.WarningParts) {
 	return api.SplitWarnings("ignored: ", read.Unknown...)
 }
-
-// ignored returns the warning about unknown fields, if there are any.
-func ignored(unknown []string) []string {
-	if len(unknown) == 0 {
-		return nil
-	}
-	return []string{"ignored unknown fields: " + strings.Join(unknown, ", ")}
-}

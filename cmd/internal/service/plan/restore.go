@@ -83,9 +83,9 @@ func (r *restorer) decode(element json.RawMessage) (change, error) {
 	if err := definition.CheckSize(element); err != nil {
 		return change{}, err
 	}
-	read, unknown, err := definition.DecodeJob(element, false)
+	read, err := definition.DecodeJob(element, false)
 	if err == nil {
-		err = cmp.Or(read.Errors...)
+		err = cmp.Or(read.Refused(r.catalog.Config)...)
 	}
 	if err != nil {
 		var named struct{ Name string }
@@ -97,10 +97,7 @@ func (r *restorer) decode(element json.RawMessage) (change, error) {
 	if err != nil {
 		return change{name: j.Name}, err
 	}
-	if len(unknown) == 0 {
-		strays, _ := unknownFields(read)
-		notes = append(notes, strays...)
-	}
+	ignored, _ := unknownFields(read)
 	keepEmptyConcurrency(element, &job)
 	return change{
 		name:     job.Name,
@@ -108,7 +105,7 @@ func (r *restorer) decode(element json.RawMessage) (change, error) {
 		job:      job,
 		tally:    tallyOf(&j),
 		omitted:  j.Omitted(),
-		warnings: append(notes, ignored(unknown)...),
+		warnings: append(notes, ignored...),
 	}, nil
 }
 

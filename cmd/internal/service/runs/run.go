@@ -25,7 +25,6 @@ type Request struct {
 	Job    string
 	Date   string   // that the run is for; "": today, moved by for_date
 	Values Values   // nil: none
-	Strict bool     // refuse values for a job without params, instead of ignoring them, and a run without its list
 	Items  []string // the only items or members to run; none: all. It needs Values
 	Wish   Wish
 }
@@ -48,7 +47,7 @@ func Start(c *gateway.Client, r Request) (done gateway.Written, before *orrerypb
 	if len(r.Items) > 0 {
 		r.Values = withList(gateway.DefinitionOf(before), r.Items, r.Values)
 	}
-	if invalid == nil && before != nil && r.Values != nil && (len(params) > 0 || r.Strict) {
+	if invalid == nil && before != nil && r.Values != nil && (len(params) > 0 || !ignoresValues(c, before)) {
 		run.Values, invalid = seal(c, params, r.Values)
 	}
 	var v verdict
@@ -169,4 +168,10 @@ func RerunEarly(c *gateway.Client, job string) (api.Rerun, error) {
 		rerun.Next = api.FromViewRedacted(view).Next
 	}
 	return rerun, nil
+}
+
+// ignoresValues reports whether a job without params accepts any body, as in Dkron.
+func ignoresValues(c *gateway.Client, view *orrerypb.JobView) bool {
+	s, _ := c.Settings() // without them, the start fails anyway
+	return cmp.Or(gateway.DefinitionOf(view).Compat, s.Config.Compat) == schedule.CompatDkron
 }

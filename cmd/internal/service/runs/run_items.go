@@ -19,7 +19,7 @@ func StartItems(c *gateway.Client, job string, r api.ItemRun, wish Wish) ([]api.
 	if err := CheckItems(r.Items); err != nil {
 		return nil, gateway.Written{}, err
 	}
-	request := Request{Job: job, Date: r.Date, Items: r.Items, Strict: true, Wish: wish}
+	request := Request{Job: job, Date: r.Date, Items: r.Items, Wish: wish}
 	request.Values = func() (map[string]string, error) { return r.Values, nil }
 	done, _, err := Start(c, request)
 	if err != nil {
@@ -82,7 +82,7 @@ func checkMembers(c *gateway.Client, view *orrerypb.JobView, names []string) err
 }
 
 // checkHasList refuses a strict request for a run that would fail because only a parent has its list. That failure
-// would hide the one that the caller wants to repair. Other requests get a warning.
+// would hide the one that the caller wants to repair.
 func checkHasList(c *gateway.Client, view *orrerypb.JobView, r Request) error {
 	if len(r.Items) > 0 || !takesListFromParent(view) {
 		return nil
@@ -92,14 +92,9 @@ func checkHasList(c *gateway.Client, view *orrerypb.JobView, r Request) error {
 		return nil
 	}
 	job := gateway.DefinitionOf(view)
-	err := check.Invalidf("job %q takes its items from %s, so an execution by itself has none: "+
+	return check.Invalidf("job %q takes its items from %s, so an execution by itself has none: "+
 		"repeat what has failed with orrery job retry %[1]s, name items with orrery job run %[1]s --item NAME and -p for their values, "+
 		"or run the first job of its chain", job.Name, job.Each.From)
-	if r.Strict {
-		return err
-	}
-	c.Warn("", "This execution will fail: "+err.Error())
-	return nil
 }
 
 func takesListFromParent(view *orrerypb.JobView) bool {

@@ -2,6 +2,7 @@ package status
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -160,13 +161,17 @@ func Measure(c *gateway.Client, set func(name, help string, counter bool, value 
 	set("orrery_pauses_of_all_jobs", "Pauses in force that cover all jobs.", false, float64(len(ofAll)))
 }
 
-// addUnreadable adds the secrets that a restore has brought from a cluster with another key.
+// addUnreadable adds the secrets of another key, as after a change of encrypt, or a restore from another cluster.
 func addUnreadable(c *gateway.Client, s *api.Status) error {
-	all, err := c.UnreadableSecrets()
-	for _, secret := range all {
+	former, unreadable, err := c.SecretsOfOtherKeys()
+	if former != nil {
+		s.Warnings = append(s.Warnings, fmt.Sprintf("secrets that the leader has not yet encrypted with the new key: %d; "+
+			"keep the former key in encrypt until then", len(former)))
+	}
+	for _, secret := range unreadable {
 		unreadableSecret.report(s, subject{name: secret.GetName(), scope: secret.GetScope()},
 			"secret %[1]s cannot be read, as it was encrypted with another encrypt key; jobs that use it: %[2]d; "+
-				"run orrery secret set %[1]s, or start all members with that key", secret.GetName(), secret.GetUses())
+				"run orrery secret set %[1]s, or list that key after the present one in encrypt", secret.GetName(), secret.GetUses())
 	}
 	return err
 }

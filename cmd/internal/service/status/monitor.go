@@ -96,7 +96,7 @@ func (r *Reporter) checkOnce(c *gateway.Client, alerts Alerts) error {
 	if s.JobsUnknown {
 		return errors.New("the state of jobs is unknown")
 	}
-	err = errors.Join(err, r.giveUpDeleted(c, v.memory), r.reportStuck(c, v))
+	err = errors.Join(err, r.giveUpDeleted(c, v.memory), r.reportStuck(c, v), c.ResealSecrets())
 	r.starts.forget(began)
 	return errors.Join(err, r.recordProblems(c, v, s.Findings), r.endAcknowledgements(c, linksKnown))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/access"
 	"github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -68,12 +69,19 @@ func mayShareMembers(a, b *access.Scope) bool {
 // ambiguousRoles warns the admins of a scope of entries from an earlier release that a group can pass for.
 func ambiguousRoles(c *gateway.Client, k gateway.Catalog) (warnings []string) {
 	for _, name := range append([]string{access.AllScopes}, k.ScopeNames()...) {
-		entries := store.AmbiguousEntries(k.Record(api.KindScope, name))
-		if len(entries) > 0 && c.Caller().Rights.May(access.RoleAdmin, name) {
-			warnings = append(warnings, fmt.Sprintf("scope %s gives a role to %[2]s, and so also to any group of "+
-				"that name: write user:%[2]s or group:%[2]s",
-				name, entries[0]))
+		if warning := ambiguousRole(name, k.Record(api.KindScope, name)); warning != "" && c.Caller().Rights.May(access.RoleAdmin, name) {
+			warnings = append(warnings, warning)
 		}
 	}
 	return warnings
+}
+
+// ambiguousRole returns the warning about the first such entry of a scope, or "".
+func ambiguousRole(name string, scope *orrerypb.NamedRecord) string {
+	entries := store.AmbiguousEntries(scope)
+	if len(entries) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("scope %s gives a role to %[2]s, and so also to any group of that name: write user:%[2]s or group:%[2]s",
+		name, entries[0])
 }

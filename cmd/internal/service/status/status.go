@@ -180,7 +180,7 @@ func (r *Reporter) collect(c *gateway.Client, complaints <-chan []complaint, mor
 	checkSnapshot(&s, standing, c.Sees(access.AllScopes))
 	checks := []inspection{
 		func(*gateway.Client, *api.Status) error { return unread }, // or else the monitor would end absences
-		addCatalog, addRestore, addUpgradeNotes, addOutdatedMembers, addUnreadable, addResources, addFills, r.addOutbox, r.addNext,
+		addCatalog, addRestore, addUpgradeNotes, addOutdatedMembers, addSharedUsers, addUnreadable, addResources, addFills, r.addOutbox, r.addNext,
 		addOpen, addOrphans, addEarly, addBothSides, r.addScopes, addDisplaced, r.addReceivers,
 	}
 	for _, add := range append(checks, more...) {

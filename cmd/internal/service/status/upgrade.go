@@ -43,6 +43,8 @@ func describeChange(c *orrerypb.UpgradeChange) string {
 		return fmt.Sprintf(`{{param "NAME"}} in %s is no longer plain text, so the job is disabled`, c.Key)
 	case store.UpgradeElsewhere:
 		return "the executor elsewhere is built in and runs nothing, so its plugin needs another name"
+	case store.UpgradeFrom:
+		return c.Key + ".from names a job that is not in needs, so it never gets that job's result, and a write of it is now refused"
 	case store.UpgradePendingCount:
 		return "W keeps counting as it does this month, but was to change afterwards, so write working_days: " + c.Value +
 			" when the month has ended"

@@ -99,7 +99,6 @@ async function send(method, path, o = {}) {
   }
   const url = new URL(address(path, o.query));
   // A person has typed such a definition, so none of its keys may be ignored.
-  if (headers.get("Content-Type") === "text/yaml") url.searchParams.set("strict", "true");
   try {
     return await fetch(url.href, { method, headers, body, signal: o.signal, credentials: "same-origin" });
   } catch (error) {

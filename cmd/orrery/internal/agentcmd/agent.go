@@ -17,6 +17,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/link"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
@@ -47,7 +48,11 @@ func Command() *cobra.Command {
 			os.Unsetenv(name)
 		}
 		load := func() (config.Config, []string, error) {
-			return config.Load(config.Source{Flags: cmd.Flags(), Environ: environ})
+			cfg, notices, err := config.Load(config.Source{Flags: cmd.Flags(), Environ: environ})
+			if cfg.RunAs == "" && !cfg.Dev && platform.CheckRunAs(config.JobUser) == nil {
+				cfg.RunAs = config.JobUser
+			}
+			return cfg, notices, err
 		}
 		tuneRuntime()
 		return runAgent(cmd.Context(), cmd.Root().Version, load, cmd.ErrOrStderr())

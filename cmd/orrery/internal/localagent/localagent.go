@@ -30,12 +30,8 @@ func URLWriter(dir string) func(url string) {
 	}
 }
 
-// packagedDataDir is the data directory of an agent that was installed from a package. The service definition sets it,
-// so a client does not find it in the configuration file.
-const packagedDataDir = "/var/lib/orrery"
-
 // Find returns how to reach the agent on this machine: at the URL that the agent has stored, or else at the address in
-// its configuration. A remote worker is reached through its [HealthSocket]. environ has the form of [os.Environ].
+// its configuration, with its admin token if the user may read that. A remote worker is reached through its [HealthSocket]. environ has the form of [os.Environ].
 //
 // Errors in the configuration are ignored, because the user often may not read parts of it, such as secrets.
 func Find(environ []string) client.Config {
@@ -48,11 +44,13 @@ func Find(environ []string) client.Config {
 			found.CAFile = cfg.TLSHTTPCertFile // pin the certificate, regardless of its issuer
 		}
 	}
+	if _, err := os.Stat(cfg.DataDir); err != nil && !cfg.Dev { // the service of a package has its own user
+		cfg.DataDir = config.SystemDataDir
+	}
+	token, _ := os.ReadFile(filepath.Join(cfg.DataDir, config.AdminTokenFile)) // only root and the agent's user can
+	found.Token = strings.TrimSpace(string(token))
 	noted, _ := os.ReadFile(filepath.Join(cfg.DataDir, apiFile))
 	if cfg.IsRemote() || string(noted) == "\n" { // the agent is a remote worker, which has no API
-		if _, err := os.Stat(cfg.DataDir); err != nil && !filepath.IsAbs(cfg.DataDir) {
-			cfg.DataDir = packagedDataDir
-		}
 		return client.Config{Address: "http://localhost", Socket: filepath.Join(cfg.DataDir, HealthSocket)}
 	}
 	if scheme, address, ok := strings.Cut(strings.TrimSpace(string(noted)), "://"); ok {

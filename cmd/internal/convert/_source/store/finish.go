@@ -32,6 +32,7 @@ import (
 //   - Each job has its skips, its undone work, its fired due times and the cut of its history.
 //   - Each version of a job says with ordinary keys what its rules meant. Job.Rules and Job.FormerRules remain only
 //     where they decide how W counts working days.
+//   - Each version has the values that release 1.4.0 no longer implies, where its new defaults could make the job fail.
 //   - The record "changed/NAME" has a line for each such key of the current version, and for each meaning that no key
 //     can keep: a kind, and the key that it is about.
 //
@@ -105,7 +106,7 @@ func finishJob(tx *txn.Tx, uid uint64) {
 		finishHistory(tx, j)
 	}
 	if j.Def != nil && !j.Deleted {
-		changes := append(lostMeanings(tx, j), writtenKeys(tx, j.Def)...)
+		changes := slices.Concat(lostMeanings(tx, j), writtenKeys(tx, j.Def), unreachableResults(tx, j.Def.Job))
 		if len(changes) > 0 {
 			tx.KV.Put("changed/"+j.Name, strings.Join(changes, "\n"))
 		}
@@ -193,11 +194,15 @@ func rewriteVersions(tx *txn.Tx, j *txn.Job) {
 			def = defs.FinishingMonth(tx.State.Catalog, tx.State.WithSchedule(tx.KV, j.Uid, version), j.JobState)
 		}
 		unlimited := isUnlimited(tx, def)
-		if def.Job.Rules == 0 && !def.Job.Legacy && !unlimited {
+		next := def.Record.Job
+		if def.Job.Rules != 0 || def.Job.Legacy || unlimited {
+			next = withKeys(next, unlimited)
+		}
+		if next = withFormerDefaults(next); next == def.Record.Job {
 			continue
 		}
 		record := load.Definition(tx.KV, j.Uid, version)
-		record.Job = withKeys(def.Record.Job, unlimited)
+		record.Job = next
 		rewritten = append(rewritten, record)
 	}
 	for _, record := range rewritten {

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/kubetest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
@@ -61,7 +62,7 @@ func newOperator(t *testing.T, k *kubetest.Cluster) *operator {
 	o := &operator{t: t, k: k, root: tree.Root, dir: t.TempDir(), env: append(os.Environ(), k.Env()...)}
 	o.must(err)
 	o.run("make -C " + o.root + " image && mkdir bin && cp " + o.root + "/out/image/bin/orrery bin && cp -r " + o.root + "/deploy .")
-	image, err := exec.Command("docker", "save", "orrery:latest").Output()
+	image, err := exec.Command("docker", "save", "orrery:"+usage.Version).Output()
 	o.must(err)
 	k.LoadImage(t, bytes.NewReader(image))
 	return o

@@ -18,7 +18,6 @@ owner: ""
 export const templates = /** @type {Record<string, [name: string, text: string]>} */ ({
   "": [
     "A shell command", `${head}command: |
-  set -e
   echo "$GREETING from $(hostname)"
 env: {GREETING: hello}  # a value may be "secret://NAME"
 retries: 1              # extra attempts after a failure
