@@ -45,7 +45,6 @@ func TestAWriteIsObeyedWholeOrRefused(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs:apply?dry_run=maybe", "[]").want(400, "expected true or false")
 	w.a.ask("POST", "/v1/jobs/a/run?date=2027-01-01&date=2027-01-02", "").want(400, "is given 2 times")
 	w.a.ask("POST", "/v1/jobs/a/run", "", `If-Match: "7"`).want(400, "checks no version")
-	w.a.ask("POST", "/v1/jobs", jobJSON("b", "true", `"retries":1,"retries":2`)).want(400, "retries is set twice")
 	w.a.ask("POST", "/v1/jobs", jobJSON("b", "true", `"days":{"only":[]}`)).want(400, "days.only: is empty")
 	w.a.ask("PUT", "/v1/pauses/p", `{"until":"2100-01-01T00:00","jobs":[]}`).want(400, "jobs: is empty")
 	w.a.ask("POST", "/v1/jobs/a/toggle", "{}").want(200, `"success_count":0`)

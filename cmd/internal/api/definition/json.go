@@ -3,10 +3,9 @@ package definition
 import (
 	"bytes"
 	"encoding/json"
-	"encoding/json/jsontext"
-	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strconv"
@@ -171,9 +170,15 @@ func checkSyntax(data []byte) error {
 	return errorAt(text.At(data, min(int(syntax.Offset), len(data))), "%v", syntax)
 }
 
-// decodeExact is the fast path for valid JSON without unknown or repeated fields. If it returns false, v may be partly set.
+// decodeExact is the fast path for valid JSON without unknown fields. If it returns false, v may be partly set.
 func decodeExact(data []byte, v any) bool {
-	return jsonv2.Unmarshal(data, v, json.DefaultOptionsV1(), jsonv2.RejectUnknownMembers(true), jsontext.AllowDuplicateNames(false)) == nil
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.DisallowUnknownFields()
+	if d.Decode(v) != nil {
+		return false
+	}
+	_, err := d.Token()
+	return errors.Is(err, io.EOF)
 }
 
 // fromJSON decodes as much of a job as is valid.

@@ -33,7 +33,8 @@ func MasksOf(secrets map[string]string) (all Masks) {
 				add(base64.StdEncoding.EncodeToString([]byte(part)))
 			}
 			for line := range strings.Lines(part) { // a key has several lines, and logs may separate them
-				if line = strings.TrimSpace(line); len(line) >= option.MinMasked {
+				line = strings.TrimSpace(line)
+				if len(line) >= option.MinMasked {
 					add(formsOf(line)...)
 				}
 			}

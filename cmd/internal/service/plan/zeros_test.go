@@ -233,7 +233,7 @@ func TestAnEmptyListThatDoesNotMeanNoneGivesAWarning(t *testing.T) {
 			warned[c.path] = true
 		}
 	}
-	want := []string{"days.only", "jobs", "jobs.0", "notify.when", "notify_when"}
+	want := []string{"notify.when", "notify_when"} // an empty days.only, or jobs of a pause, is refused
 	if got := slices.Sorted(maps.Keys(warned)); !slices.Equal(got, want) {
 		t.Errorf("warnings about %q, want %q", got, want)
 	}
