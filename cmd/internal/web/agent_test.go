@@ -73,7 +73,7 @@ func startServers(t *testing.T, n int) (all []*member) {
 			gossip = networktest.Address(t)
 		}
 		all = append(all, launch(t, name, "--server", "--bootstrap-expect", strconv.Itoa(n), "--node-name", name,
-			"--encrypt", strings.TrimSpace(string(secret)),
+			"--allow-anonymous", "--encrypt", strings.TrimSpace(string(secret)),
 			"--bind-addr", gossip, "--rpc-port", networktest.Port(t), "--retry-join", first, "--data-dir", "data"))
 	}
 	for _, m := range all {

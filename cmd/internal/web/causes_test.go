@@ -20,7 +20,7 @@ func TestADeadMemberIsOneRowWithItsJobsBelowIt_long(t *testing.T) {
 		t.Fatal(err)
 	}
 	join := func(name, gossip string, flags ...string) *member {
-		return launch(t, name, append(flags, "--node-name", name, "--encrypt", strings.TrimSpace(string(secret)),
+		return launch(t, name, append(flags, "--node-name", name, "--allow-anonymous", "--encrypt", strings.TrimSpace(string(secret)),
 			"--bind-addr", gossip, "--rpc-port", networktest.Port(t), "--data-dir", "data")...)
 	}
 	first := networktest.Address(t)

@@ -124,7 +124,7 @@ func TestSecretResultsAreHandedOnSealed_long(t *testing.T) {
 - {name: login, schedule: "@manually", command: "sh DIR/login.sh", executor_config: {env: "DB=secret://db"}}
 - name: query
   needs: [{job: login}]
-  params: {url: {}, token: {secret: true}, port: {from: conn.port, type: number}, password: {from: login.conn.password}}
+  params: {url: {}, token: {secret: true}, port: {from: login.conn.port, type: number}, password: {from: login.conn.password}}
   command: echo $url $token $port $password | tee DIR/got`)
 	s.do("job run login --wait")
 	s.untilFile("got", "db://correct-horse@host", "battery-staple", "5432", "correct-horse")
